@@ -41,8 +41,3 @@ enum err cluster_io_ask(struct cluster_io *c, void (*fn)(struct mesh *m, void *a
     latch_wait(&done);
     return is_running ? OK : ERR_CLOSED;
 }
-
-void cluster_io_post_bag(struct cluster_io *c, struct mailbag *bag)
-{
-    mailbox_push(&c->mailbox, MAILBOX_BAG, bag);
-}

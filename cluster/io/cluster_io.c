@@ -103,6 +103,7 @@ enum err cluster_io_new(struct cluster_io **out, const struct cluster_io_conf *c
     list_init(&c->open);
     list_init(&c->lingering);
     pthread_mutex_init(&c->lock, NULL);
+    pthread_mutex_init(&c->inline_turns.lock, NULL);
     e = init_all(c);
     if (e != OK) {
         cluster_io_free(c);
@@ -126,6 +127,7 @@ void cluster_io_free(struct cluster_io *c)
         close(c->udp_fd);
     secret_fini(&c->secret);
     pthread_mutex_destroy(&c->lock);
+    pthread_mutex_destroy(&c->inline_turns.lock);
     free(c);
 }
 

@@ -16,6 +16,7 @@
 
 struct cluster_io;
 struct secret;
+struct sockets;
 
 enum cluster_dns {
     CLUSTER_DNS_NONE,
@@ -43,11 +44,11 @@ struct cluster_io_conf {
     const char *without_majority; /* the value of that key, for nodes that join by a token; may be NULL */
     uint32_t resolve_ms;          /* between two resolutions while members are missing; 0: 5000 */
     uint32_t resolve_idle_ms;     /* otherwise; 0: 60000 */
-    /* Takes a bag for a shard. Called on the cluster thread; does not block. */
+    /* Takes a bag for a shard. Called on the cluster thread or a worker; does not block. */
     void (*post)(void *ctx, uint32_t shard, struct mailbag *bag);
     void *post_ctx;
     /* Takes an accepted socket that begins with HANDSHAKE_RAFT_PREFIX, of which nothing is read yet. Called
-     * on the cluster thread. NULL: such connections are refused. */
+     * as `post` is. NULL: such connections are refused. */
     void (*take_raft)(void *ctx, int fd);
     void *raft_ctx;
     struct log_sink *log;
@@ -76,8 +77,14 @@ const struct secret *cluster_io_secret(const struct cluster_io *c);
 
 /* ---- from other threads --------------------------------------------------------------------------- */
 
-/* A shard's bag for MAIL_TO_CLUSTER; ownership passes. Bags of one thread arrive in order. Never blocks. */
+/* A shard's bag for MAIL_TO_CLUSTER; ownership passes. Bags of one thread arrive in order. Never blocks.
+ * The caller may run a turn of the mesh in it (inline_turn.h), so it has to be an online RCU reader. */
 void cluster_io_post_bag(struct cluster_io *c, struct mailbag *bag);
+/* Lets a worker read the connections to the peers: it calls cluster_io_poll() at each SOCKETS_NESTED of its
+ * set. The cluster thread reads at its ticks what the worker has left. Before cluster_io_start(); the set
+ * outlives the thread. */
+void cluster_io_poller_set(struct cluster_io *c, struct sockets *poller);
+void cluster_io_poll(struct cluster_io *c);
 /* Runs fn(mesh, arg) on the cluster thread soon; what was not run when the thread ends runs in
  * cluster_io_free(). */
 void cluster_io_call(struct cluster_io *c, void (*fn)(struct mesh *m, void *arg), void *arg);

@@ -12,6 +12,7 @@
 
 #include "cluster/io/cluster_io.h"
 #include "cluster/io/datagram.h"
+#include "cluster/io/inline_turn.h"
 #include "node/mail/mailbox.h"
 #include "node/mail/sockets.h"
 #include "proto/base/list.h"
@@ -45,7 +46,7 @@ struct cluster_call {
 
 enum cluster_phase { CLUSTER_RUNS, CLUSTER_LEAVES, CLUSTER_ENDS };
 
-/* Written by the cluster thread, read by anybody. */
+/* Written under inline_turns.lock, read by anybody. */
 struct cluster_counters {
     _Atomic uint64_t turns;
     _Atomic uint64_t datagrams_sent, datagrams_received, datagrams_unsent, datagrams_own;
@@ -102,6 +103,7 @@ struct cluster_io {
 
     struct event mail_event, tick_event, udp_event, accept_event, sockets_event;
     struct mailbox mailbox;
+    struct inline_turns inline_turns;
     pthread_t thread;
     pthread_mutex_t lock; /* is_running changes under it */
     bool is_running;
@@ -128,6 +130,9 @@ static inline void cluster_enter(struct cluster_io *c)
     if (!c->in_turn)
         cluster_begin_turn(c);
 }
+/* The first and the last step of a turn, also of an inline one. The last sends what the mesh has left. */
+void cluster_set_time(struct cluster_io *c);
+void cluster_end_turn(struct cluster_io *c);
 /* Reads the secret file again if it has changed. */
 void cluster_secret_check(struct cluster_io *c);
 /* Counts it and, once a second of each kind, logs it. addr, detail: may be NULL. */

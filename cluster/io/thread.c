@@ -8,16 +8,22 @@
 #include <stdlib.h>
 #include <urcu-qsbr.h>
 
+void cluster_set_time(struct cluster_io *c)
+{
+    c->now_ms = mono_ms();
+    mesh_set_time(c->mesh, c->now_ms, own_ms_at(c->now_ms));
+}
+
 void cluster_begin_turn(struct cluster_io *c)
 {
     c->in_turn = true;
     mailbox_awake(&c->mailbox);
     if (c->is_offline) {
+        inline_turns_forbid(c);
         rcu_thread_online();
         c->is_offline = false;
     }
-    c->now_ms = mono_ms();
-    mesh_set_time(c->mesh, c->now_ms, own_ms_at(c->now_ms));
+    cluster_set_time(c);
 }
 
 void cluster_count_fault(struct cluster_io *c, enum cluster_fault f, const struct net_addr *addr,
@@ -96,6 +102,7 @@ static void thread_tick(struct cluster_io *c)
     c->tick_due = false;
     mesh_tick(c->mesh);
     cconns_tick(c);
+    inline_turns_tick(c);
     tcp_accept_again(c);
     if (!c->is_closing)
         resolver_tick(c->resolver);
@@ -140,20 +147,25 @@ static void thread_flush(struct cluster_io *c)
     thread_post(c); /* what a connection that ended has left */
 }
 
-static void thread_end_turn(struct cluster_io *c)
+void cluster_end_turn(struct cluster_io *c)
 {
     uint64_t lag_ms;
 
-    cconns_poll(c);
-    if (mailbox_has_mail(&c->mailbox))
-        thread_mail(c);
-    if (c->tick_due)
-        thread_tick(c);
     thread_flush(c);
     counter_add(&c->counters.turns, 1);
     lag_ms = mono_ms() - c->now_ms;
     if (unlikely(lag_ms > atomic_load_explicit(&c->counters.lag_ms_max, memory_order_relaxed)))
         atomic_store_explicit(&c->counters.lag_ms_max, lag_ms, memory_order_relaxed);
+}
+
+static void thread_end_turn(struct cluster_io *c)
+{
+    cconns_poll(c);
+    if (mailbox_has_mail(&c->mailbox))
+        thread_mail(c);
+    if (c->tick_due)
+        thread_tick(c);
+    cluster_end_turn(c);
 }
 
 /* ---- the end --------------------------------------------------------------------------------------- */
@@ -204,6 +216,7 @@ static void thread_turn(struct cluster_io *c)
     int flags = EVLOOP_ONCE;
 
     if (!mesh_has_work(c->mesh) && mailbox_sleep(&c->mailbox)) {
+        inline_turns_allow(c);
         rcu_thread_offline();
         c->is_offline = true;
     } else {
@@ -235,6 +248,7 @@ void *cluster_thread_main(void *arg)
     struct cluster_io *c = arg;
 
     rcu_register_thread();
+    pthread_mutex_lock(&c->inline_turns.lock);
     cluster_begin_turn(c);
     resolver_start(c->resolver);
     thread_end_turn(c);
@@ -245,6 +259,7 @@ void *cluster_thread_main(void *arg)
     thread_mail(c);
     mesh_flush(c->mesh);
     thread_post(c);
+    pthread_mutex_unlock(&c->inline_turns.lock);
     rcu_unregister_thread();
     return NULL;
 }
@@ -281,7 +296,6 @@ enum err cluster_thread_init(struct cluster_io *c)
     event_assign(&c->mail_event, c->base, c->mailbox.eventfd, EV_READ | EV_PERSIST | EV_ET, on_wake_event, c);
     event_assign(&c->tick_event, c->base, -1, EV_PERSIST, on_tick_event, c);
     event_assign(&c->sockets_event, c->base, c->sockets.set, EV_READ | EV_PERSIST, on_wake_event, c);
-    event_add(&c->sockets_event, NULL);
     event_add(&c->mail_event, NULL);
     event_add(&c->tick_event, &tick);
     udp_open(c);

@@ -22,6 +22,10 @@
 #include <unistd.h>
 #include <urcu-qsbr.h>
 
+/* Worker 0 reads the links of a node with so many workers at most. With more, most frames are for the others,
+ * and would only wait for its turns. */
+enum { POLLER_WORKERS_MAX = 2 };
+
 void worker_begin_turn(struct worker *w)
 {
     w->in_turn = true;
@@ -296,11 +300,13 @@ static void worker_turn(struct worker *w)
     w->in_turn = false;
     uint32_t other = sockets_run(&w->sockets, wait_ms, ioconn_on_ready);
     worker_enter(w);
+    if (other & SOCKETS_NESTED)
+        cluster_io_poll(w->io->conf.cluster);
     if (other & SOCKETS_LOOP || w->now_ms != w->loop_ms) { /* the clock's step is some milliseconds */
         w->loop_ms = w->now_ms;
         CHECK(event_base_loop(w->base, EVLOOP_ONCE | EVLOOP_NONBLOCK) == 0);
     }
-    if (other && w->io->look && w->io->look(w->io->look_ctx, w->shard))
+    if (other & (SOCKETS_LOOP | SOCKETS_CAME) && w->io->look && w->io->look(w->io->look_ctx, w->shard))
         shard_dirty_each(w->shard, ioconn_on_resumed);
     worker_end_turn(w);
 }
@@ -415,6 +421,8 @@ enum err worker_init(struct worker *w, struct io *io, uint32_t number)
         w->base = NULL;
         return ERR_LIMIT;
     }
+    if (io->conf.cluster && number == 0 && io->workers_n <= POLLER_WORKERS_MAX)
+        cluster_io_poller_set(io->conf.cluster, &w->sockets);
     worker_input_init(w);
     list_init(&w->acceptors);
     transport_env_init(&w->env);

@@ -47,6 +47,18 @@ void sockets_let_go(struct sockets *s, int fd)
     epoll_ctl(s->set, EPOLL_CTL_DEL, fd, NULL);
 }
 
+bool sockets_nest(struct sockets *s, const struct sockets *inner)
+{
+    return epoll_ctl(s->set, EPOLL_CTL_ADD, inner->set, &(struct epoll_event){0}) == 0;
+}
+
+/* The address of s->came marks the events of the inner set: no connection has it. */
+void sockets_nested_watch(struct sockets *s, const struct sockets *inner, uint32_t what)
+{
+    struct epoll_event e = {.events = what, .data.ptr = s->came};
+    epoll_ctl(s->set, EPOLL_CTL_MOD, inner->set, &e);
+}
+
 /* A broken socket is ready for everything: whoever tries is told. */
 static uint32_t ready_for(uint32_t events)
 {
@@ -62,6 +74,8 @@ uint32_t sockets_run(struct sockets *s, int wait_ms, void (*fn)(void *conn, uint
         const struct epoll_event *e = &s->came[s->at++];
         if (e->data.ptr == s)
             other |= SOCKETS_CAME;
+        else if (e->data.ptr == s->came)
+            other |= SOCKETS_NESTED;
         else if (e->data.ptr)
             fn(e->data.ptr, ready_for(e->events));
         else /* or it is gone, which does no harm */

@@ -34,11 +34,16 @@ bool sockets_watch(struct sockets *s, void *conn, int fd, uint32_t was, uint32_t
 enum sockets_edge { SOCKETS_LEVEL, SOCKETS_EDGE };
 bool sockets_wake_by(struct sockets *s, int fd, enum sockets_edge edge);
 void sockets_let_go(struct sockets *s, int fd);
+/* Adds another set, which is not watched yet. False: the kernel refuses it. */
+bool sockets_nest(struct sockets *s, const struct sockets *inner);
+/* With SOCKETS_READ, a ready socket of `inner` ends the wait of `s`; with 0 it does not. Any thread. */
+void sockets_nested_watch(struct sockets *s, const struct sockets *inner, uint32_t what);
 
 /* Waits up to wait_ms and calls fn for each connection that is ready, with SOCKETS_READ, SOCKETS_WRITE or
  * both. What else there is to do, a bit each: SOCKETS_LOOP for libevent's loop, also when the time is over;
- * SOCKETS_CAME: by a descriptor that was watched with SOCKETS_EDGE. */
-enum { SOCKETS_LOOP = 1, SOCKETS_CAME = 2 };
+ * SOCKETS_CAME: by a descriptor that was watched with SOCKETS_EDGE; SOCKETS_NESTED: the inner set is ready.
+ */
+enum { SOCKETS_LOOP = 1, SOCKETS_CAME = 2, SOCKETS_NESTED = 4 };
 uint32_t sockets_run(struct sockets *s, int wait_ms, void (*fn)(void *conn, uint32_t what));
 
 #endif

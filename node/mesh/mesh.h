@@ -11,7 +11,7 @@
  *           -> mesh_flush() -> carry out what it left: mesh_datagram_take(), mesh_dial_take(),
  *              mesh_wire_take(), mesh_outbox_take()
  *
- * One thread uses a mesh; that thread is a reader of the route table (RCU) like a worker. */
+ * One thread at a time uses a mesh; that thread is a reader of the route table (RCU) like a worker. */
 
 #include "cluster/core/member.h"
 #include "node/core/node.h"
@@ -73,6 +73,8 @@ void mesh_tick(struct mesh *m);
 void mesh_flush(struct mesh *m);
 /* Whether the next turn is to follow at once. */
 bool mesh_has_work(const struct mesh *m);
+/* Whether mesh_flush() may read retained messages from the store, to compare them with a peer's. */
+bool mesh_is_scanning(const struct mesh *m);
 
 /* ---- mail ----------------------------------------------------------------------------------------- */
 

@@ -359,6 +359,11 @@ void retained_tell(struct mesh *m)
         changes_send(m);
 }
 
+bool mesh_is_scanning(const struct mesh *m)
+{
+    return m->retained->has_more;
+}
+
 void retained_flush(struct mesh *m)
 {
     changes_send(m);

@@ -9,6 +9,8 @@
 
 enum { PATTERN = 251, PIECE_MAX = 9973 };
 
+_Thread_local uint32_t stub_inputs;
+
 uint8_t stub_byte(uint64_t at)
 {
     return (uint8_t)(at % PATTERN);
@@ -120,6 +122,11 @@ bool mesh_has_work(const struct mesh *m)
     return false;
 }
 
+bool mesh_is_scanning(const struct mesh *m)
+{
+    return m->is_scanning;
+}
+
 void mesh_info(struct mesh *m, struct mesh_info *out)
 {
     (void)m;
@@ -142,6 +149,13 @@ bool mesh_has_left(const struct mesh *m)
 
 void mesh_on_mail(struct mesh *m, struct mailbag *bag)
 {
+    stub_inputs++;
+    if (m->counts_bags) {
+        CHECK(bag->n == m->bags_counted[bag->from]);
+        m->bags_counted[bag->from]++;
+        free(bag);
+        return;
+    }
     CHECK(m->bags_n < STUB_BAGS_MAX);
     m->bags[m->bags_n++] = bag;
 }
@@ -244,6 +258,7 @@ void wire_feed(struct wire *w, struct bytes b)
     uint32_t n = b.n < sizeof p->last - 1 ? b.n : (uint32_t)sizeof p->last - 1;
 
     CHECK(w->state != WIRE_CLOSING && b.n);
+    stub_inputs++;
     memcpy(p->last, b.p + b.n - n, n);
     p->last[n] = '\0';
     if (w->mesh->is_echo)

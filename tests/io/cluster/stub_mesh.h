@@ -3,7 +3,7 @@
 #define COVEY_TESTS_STUB_MESH_H
 
 /* A mesh that knows nothing about clusters: it dials what it is told, sends patterns of bytes, checks that
- * patterns come in order or sends everything back. Only used on the cluster thread: through cluster_io_ask().
+ * patterns come in order or sends everything back. Tests reach it through cluster_io_ask().
  */
 
 #include "node/mesh/mesh.h"
@@ -38,10 +38,16 @@ struct mesh {
     char datagram_last[64];
     struct mailbag *bags[STUB_BAGS_MAX]; /* to go back to the shard that they came from */
     uint32_t bags_n;
+    bool counts_bags; /* in place of returning them; mailbag.n numbers those of a shard */
+    uint32_t bags_counted[2];
+    bool is_scanning;
     uint32_t ticks, leave_ticks;
     bool is_leaving;
     const char *bye; /* sent on every wire when leaving */
 };
+
+/* The bags and records that this thread has given to a mesh. */
+extern _Thread_local uint32_t stub_inputs;
 
 uint8_t stub_byte(uint64_t at);
 void stub_dial(struct mesh *m, const struct net_addr *to);

@@ -111,6 +111,19 @@ void cluster_io_post_bag(struct cluster_io *c, struct mailbag *bag)
     fail();
 }
 
+void cluster_io_poller_set(struct cluster_io *c, struct sockets *poller)
+{
+    (void)c;
+    (void)poller;
+    fail();
+}
+
+void cluster_io_poll(struct cluster_io *c)
+{
+    (void)c;
+    fail();
+}
+
 const char *cluster_fault_name(enum cluster_fault f)
 {
     (void)f;
