@@ -170,8 +170,10 @@ void broker_usage_get(pid_t pid, struct broker_usage *u)
         broker_stat_get(pid, u);
         u->switches = broker_switches_get(pid);
         u->cpu_ns = broker_cpu_ns(pid);
-        for (unsigned i = 0; i < others_n; i++)
+        for (unsigned i = 0; i < others_n; i++) {
+            u->switches += broker_switches_get(others[i]);
             u->cpu_ns += broker_cpu_ns(others[i]);
+        }
     }
     u->self_ns = clock_self_cpu_ns();
     u->wall_ns = clock_now_ns();

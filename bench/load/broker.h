@@ -18,7 +18,7 @@ struct broker_usage {
     uint64_t cpu_ns;       /* user + system of the broker; 0 without a pid */
     uint64_t stat_user_ns; /* the same from /proc/PID/stat */
     uint64_t stat_sys_ns;
-    uint64_t switches;                       /* context switches of its main thread */
+    uint64_t switches;                       /* context switches of all threads */
     int64_t written_bytes;                   /* to disks, in whole pages; -1: not known */
     int64_t syncs;                           /* -1: not counted */
     uint64_t disks, disk_writes, disk_bytes; /* the sums of the block devices that were named */
