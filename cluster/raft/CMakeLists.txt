@@ -17,6 +17,7 @@ covey_library(NAME cluster_raft SOURCES
   inbox.c
   lead.c
   libraft_types.c
+  log_limits.c
   log_repair.c
   multiraft.c
   ops.c

@@ -9,12 +9,13 @@
  * has all rows and all entries up to one index. Only then libraft is given a snapshot, which is empty, and
  * the new copy replaces the old one.
  *
- * A leader fills one copy for each peer at a time. It sends a piece when the one before is on the receiver's
- * disk, and waits as long as that one took, which leaves half of the time to other commits. */
+ * A leader fills one copy for each peer at a time. It sends a burst of up to eight pieces when the burst
+ * before is on the receiver's disk, and waits as long as that one took, which leaves half of the time to
+ * other commits. Bursts shrink when they take longer than a tick. */
 
 #include "cluster/raft/state.h"
 
-/* Begins a fill if one is wanted, and sends its next piece if that is due. */
+/* Begins a fill if one is wanted, and sends its next pieces if they are due. */
 void fill_flush(struct multiraft *m, struct peer *p);
 /* When fill_flush() is due; UINT64_MAX: there is no fill. */
 uint64_t fill_deadline_ms(const struct peer *p);

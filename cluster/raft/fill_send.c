@@ -12,6 +12,7 @@
 enum {
     ANSWER_TIMEOUT_MS = 5000,
     PAUSE_MS_MAX = 200,
+    BURST_PIECES_MAX = 8,
     PIECES_OF_ENTRIES = 4, /* entries may take this many times the room of rows, so that they catch up */
 };
 
@@ -34,6 +35,7 @@ static void begin(struct multiraft *m, struct peer *p)
                                 .group = g->number,
                                 .epoch = g->lead.epoch,
                                 .to = p->disk.id,
+                                .burst = 1,
                                 .logged = g->applied_synced};
     }
 }
@@ -84,6 +86,11 @@ static bool entries_add(struct group *g, struct fill *f, struct buffer *ops)
     return true;
 }
 
+static void answer_await(const struct group *g, struct fill *f)
+{
+    f->due_ms = g->m->now_ms + ANSWER_TIMEOUT_MS + (uint64_t)ANSWER_COMMITS * g->delay_ms;
+}
+
 /* Returns false if a row or an entry cannot be read. */
 static bool piece_send(struct group *g, struct fill *f)
 {
@@ -108,9 +115,9 @@ static bool piece_send(struct group *g, struct fill *f)
     message.piece = &piece;
     outbox_send(g, f->to, &message);
     buffer_reset(ops);
-    f->is_unanswered = true;
+    f->unanswered++;
     f->sent_ms = g->m->now_ms;
-    f->due_ms = f->sent_ms + ANSWER_TIMEOUT_MS + (uint64_t)ANSWER_COMMITS * g->delay_ms;
+    answer_await(g, f);
     return true;
 }
 
@@ -119,7 +126,7 @@ static const char *obstacle(const struct multiraft *m, const struct peer *p)
 {
     const struct fill *f = &p->fill;
     const struct group *g = &m->groups[f->group];
-    if (!p->is_linked || p->disk.id != f->to || (f->is_unanswered && m->now_ms >= f->due_ms))
+    if (!p->is_linked || p->disk.id != f->to || (f->unanswered && m->now_ms >= f->due_ms))
         return "no answer";
     if (g->lead.state == LEAD_NONE || g->lead.epoch != f->epoch)
         return "the leadership has ended";
@@ -139,12 +146,13 @@ void fill_flush(struct multiraft *m, struct peer *p)
     if (reason)
         end(m, p, reason);
     begin(m, p);
-    if (!f->id || f->is_unanswered || m->now_ms < f->due_ms)
+    if (!f->id || f->unanswered || m->now_ms < f->due_ms)
         return;
-    if (!outbox_room(m, p))
-        f->due_ms = m->now_ms + m->conf.tick_ms;
-    else if (!piece_send(&m->groups[f->group], f))
-        end(m, p, "the copy cannot be read");
+    f->due_ms = m->now_ms + m->conf.tick_ms; /* if the link has no room */
+    while (f->id && f->unanswered < f->burst && !f->is_last_sent && outbox_room(m, p)) {
+        if (!piece_send(&m->groups[f->group], f))
+            end(m, p, "the copy cannot be read");
+    }
 }
 
 uint64_t fill_deadline_ms(const struct peer *p)
@@ -152,14 +160,28 @@ uint64_t fill_deadline_ms(const struct peer *p)
     return p->fill.id ? p->fill.due_ms : UINT64_MAX;
 }
 
+static void burst_end(const struct multiraft *m, struct fill *f)
+{
+    const uint64_t took_ms = m->now_ms - f->sent_ms + 1;
+    f->due_ms = m->now_ms + (took_ms < PAUSE_MS_MAX ? took_ms : PAUSE_MS_MAX);
+    if (took_ms > m->conf.tick_ms)
+        f->burst = (f->burst + 1) / 2;
+    else if (f->burst < BURST_PIECES_MAX)
+        f->burst *= 2;
+}
+
 void fill_on_result(struct multiraft *m, struct peer *p, const RaftPieceResult *result)
 {
     struct fill *f = &p->fill;
-    if (!f->id || f->id != result->fill || !f->is_unanswered)
+    if (!f->id || f->id != result->fill || !f->unanswered)
         return;
-    uint64_t took_ms = m->now_ms - f->sent_ms + 1;
-    f->is_unanswered = false;
-    f->due_ms = m->now_ms + (took_ms < PAUSE_MS_MAX ? took_ms : PAUSE_MS_MAX);
-    if (result->is_refused || f->is_last_sent)
-        end(m, p, result->is_refused ? "refused" : "ok");
+    f->unanswered--;
+    if (result->is_refused)
+        end(m, p, "refused");
+    else if (f->unanswered)
+        answer_await(&m->groups[f->group], f);
+    else if (f->is_last_sent)
+        end(m, p, "ok");
+    else
+        burst_end(m, f);
 }

@@ -5,11 +5,12 @@
 
 enum { PAUSE_MS = 5, ROW_OVERHEAD_BYTES = 64 };
 
-static bool is_in_use(const struct multiraft *m, uint32_t copy)
+static bool is_in_use(const struct multiraft *m, enum store_table table, uint32_t copy, struct bytes key)
 {
-    for (const struct group *g = m->groups; g < m->groups + m->conf.groups; g++) {
+    uint8_t first[LOG_KEY_BYTES];
+    for (const struct group *g = m->groups; copy && g < m->groups + m->conf.groups; g++) {
         if (g->log.copy == copy || g->staging.copy == copy)
-            return true;
+            return table != LOG_TABLE || bytes_cmp(key, group_log_key(first, copy, g->log.base + 1)) >= 0;
     }
     return false;
 }
@@ -22,9 +23,9 @@ static size_t table_collect(struct multiraft *m, struct store_reader *reader, en
     enum err e = store_seek(reader, table, bytes_of(NULL, 0), &key, &value);
     while ((e == OK || (e == ERR_CORRUPT && key.n)) && bytes < m->conf.piece_bytes && m->fault == OK) {
         uint32_t copy = key.n > COPY_PREFIX_BYTES ? be32_get(key.p) : 0;
-        if (e == ERR_CORRUPT && !(copy && is_in_use(m, copy)))
+        if (e == ERR_CORRUPT && !is_in_use(m, table, copy, key))
             scrubber_on_damage(m, table, key);
-        if (copy && is_in_use(m, copy)) {
+        if (is_in_use(m, table, copy, key)) {
             uint8_t next[COPY_PREFIX_BYTES];
             be32_put(next, copy + 1);
             e = store_seek(reader, table, bytes_of(next, sizeof next), &key, &value);

@@ -3,7 +3,8 @@
 #define COVEY_CLUSTER_RAFT_GARBAGE_H
 
 /* Deletes the rows and the log of copies that were dropped or replaced, a little with each commit, so that a
- * large copy does not hold up the groups that share the commit. */
+ * large copy does not hold up the groups that share the commit. The entries that a start has left out
+ * of a long log go the same way. */
 
 #include "cluster/raft/state.h"
 

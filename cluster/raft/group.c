@@ -2,6 +2,7 @@
 #include "cluster/raft/group.h"
 
 #include "cluster/raft/damage.h"
+#include "cluster/raft/log_limits.h"
 #include "cluster/raft/ops.h"
 #include "cluster/raft/outbox.h"
 #include "proto/base/check.h"
@@ -12,7 +13,6 @@ enum {
     /* libraft sends entry 1 from the log, never in a snapshot, so a group begins behind it. */
     FIRST_BASE = 2,
     APPEND_ENTRIES_MAX = 64, /* in one message */
-    CUT_ENTRIES_MAX = 4096,  /* in one commit */
 };
 
 /* ---- the log ---- */
@@ -166,6 +166,18 @@ void group_sent_forget(const struct group *g, struct peer *p)
     p->sent[g->number] = (struct sent){0};
 }
 
+/* The room for entries behind `prev`. A follower holds entries in memory until they are on its disk, so it
+ * gets only a window more than it has acknowledged. */
+static size_t append_room(const struct group *g, const struct peer *p, uint64_t prev)
+{
+    const uint64_t match = consensus_match(g->consensus, p->disk.id), window = g->m->conf.window_bytes;
+    const size_t room = outbox_room(g->m, p);
+    if (match < g->log.base || match >= prev)
+        return room;
+    const uint64_t in_flight = group_log_bytes(&g->log, match) - group_log_bytes(&g->log, prev);
+    return in_flight >= window ? 0 : window - in_flight < room ? window - in_flight : room;
+}
+
 /* libraft repeats entries until they are acknowledged, and forgets those for which there was no room. A link
  * keeps its frames, so a message goes on where the last one has ended. A follower that lacks entries rejects
  * it. */
@@ -178,14 +190,14 @@ static void on_append(void *ctx, uint64_t to, uint64_t prev, uint32_t count)
         return;
     struct sent *sent = &p->sent[g->number];
     if (sent->term == g->record.term && sent->index >= g->log.base &&
-        sent->index > consensus_match(g->consensus, to))
+        sent->index >= consensus_match(g->consensus, to))
         prev = sent->index;
     /* A standby gets no entry before this term has committed one. Else it could be the only server left with
      * that term: it would refuse its vote to one that has its promotion from an earlier term, and never stand
      * itself. */
     if (!group_config_is_voter(&g->config, to) && group_log_term(&g->log, group_commit(g)) != g->record.term)
         last = prev;
-    size_t room = last > prev ? outbox_room(g->m, p) : 0;
+    size_t room = last > prev ? append_room(g, p, prev) : 0;
     const bool has_entries = room > 0;
     do
         prev = append_send(g, to, prev, last, &room);
@@ -222,6 +234,7 @@ bool group_load(struct group *g)
     if (!reader ||
         !multiraft_read_ok(m, group_record_get(reader, g->number, &g->record), "the record of a group"))
         return false;
+    group_log_shorten(&g->record, reader, m->conf.log_bytes);
     if (g->record.copy && !multiraft_read_ok(m, group_log_load(&g->log, reader, &g->record), "the log"))
         return false;
     if (!g->record.copy) /* a leader's status says again which group waits for this node */
@@ -426,8 +439,8 @@ void group_cut(struct group *g)
     if (!g->consensus)
         return;
     unneeded = unneeded > g->cut_to ? unneeded : g->cut_to;
-    uint64_t limit = g->m->has_room ? g->m->conf.log_bytes : g->m->conf.log_bytes / 16;
-    while (index < g->applied_synced && index - g->log.base < CUT_ENTRIES_MAX &&
+    const uint64_t limit = log_bytes_max(g);
+    while (index < g->applied_synced && log_may_cut_more(g, index) &&
            (index < unneeded || group_log_bytes(&g->log, index) > limit))
         index++;
     if (index == g->log.base)

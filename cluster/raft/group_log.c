@@ -4,7 +4,7 @@
 #include "cluster/raft/ops.h"
 #include "proto/base/check.h"
 
-enum { HEAD_BYTES = 9, ENTRY_OVERHEAD_BYTES = 64 };
+enum { HEAD_BYTES = 9, ENTRY_OVERHEAD_BYTES = 64, SHRINK_ENTRIES_MIN = 4096 };
 
 bool entry_is_valid(uint32_t kind, struct bytes data)
 {
@@ -46,13 +46,17 @@ void group_log_fini(struct group_log *log)
     *log = (struct group_log){0};
 }
 
+static void compact(struct group_log *log)
+{
+    memmove(log->entries, log->entries + log->first, log->n * sizeof *log->entries);
+    log->first = 0;
+}
+
 static struct log_entry *push(struct group_log *log, uint64_t term, enum entry_kind kind, uint32_t size)
 {
     uint64_t end = end_at(log, group_log_last(log)) + ENTRY_OVERHEAD_BYTES + size;
-    if (log->first > log->n) {
-        memmove(log->entries, log->entries + log->first, log->n * sizeof *log->entries);
-        log->first = 0;
-    }
+    if (log->first > log->n)
+        compact(log);
     log->entries = mem_room(log->entries, log->first + log->n, &log->cap, sizeof *log->entries);
     struct log_entry *e = &log->entries[log->first + log->n++];
     *e = (struct log_entry){.term = term, .kind = kind, .size = size, .end = end};
@@ -70,6 +74,19 @@ enum err group_log_stored_get(struct store_reader *reader, uint32_t copy, uint64
     *out = (struct stored_entry){be64_get(value.p), (enum entry_kind)value.p[8],
                                  bytes_of(value.p + HEAD_BYTES, value.n - HEAD_BYTES)};
     return OK;
+}
+
+void group_log_shorten(struct group_record *record, struct store_reader *reader, uint64_t bytes_max)
+{
+    struct stored_entry s;
+    for (uint64_t index = record->applied, bytes = 0;
+         index > record->base && group_log_stored_get(reader, record->copy, index, &s) == OK; index--) {
+        bytes += ENTRY_OVERHEAD_BYTES + s.data.n;
+        if (bytes > bytes_max) {
+            record->base = index;
+            record->base_term = s.term;
+        }
+    }
 }
 
 /* Entries that are not applied stay in memory, so later damage cannot keep them from being applied. */
@@ -196,6 +213,11 @@ void group_log_cut(struct group_log *log, struct store_batch *b, uint64_t index)
     }
     if (log->released < log->base)
         log->released = log->base;
+    if (log->cap >= SHRINK_ENTRIES_MIN && log->n < log->cap / 8) {
+        compact(log);
+        log->cap /= 2;
+        log->entries = mem_realloc(log->entries, log->cap * sizeof *log->entries);
+    }
 }
 
 void group_log_release(struct group_log *log, uint64_t index)

@@ -48,6 +48,9 @@ bool entry_is_valid(uint32_t kind, struct bytes data);
 /* Begins an empty log behind base. */
 void group_log_init(struct group_log *log, uint32_t copy, uint64_t base, uint64_t base_term);
 void group_log_fini(struct group_log *log);
+/* Raises record->base until at most bytes_max of applied entries are left, so that loading the log is quick.
+ * The entries up to the new base are garbage. An entry that cannot be read leaves the record as it is. */
+void group_log_shorten(struct group_record *record, struct store_reader *reader, uint64_t bytes_max);
 /* Reads the log that a record describes. If an applied entry is damaged or missing, the log begins behind
  * record->applied. At any other such entry it ends, before record->last_index. ERR_CORRUPT: the term at
  * record->applied is not known. */

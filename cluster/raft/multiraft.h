@@ -75,7 +75,7 @@ struct multiraft_conf {
     uint32_t lead_back_ms; /* 60000: the preferred leader gets the lead when it has kept up for so long */
     uint32_t notice_ms;    /* 0: a leader serves on for so long after MULTIRAFT_HAND_OVER; with 0 there is no
                               such event */
-    uint32_t log_bytes;    /* 32 MiB: of one group, kept for a server that is behind; beyond it is filled */
+    uint32_t log_bytes;    /* 32 MiB: of one group, kept for a server that is behind, at least */
     uint32_t window_bytes; /* 4 MiB: not yet applied in one group, and not yet sent to one peer */
     uint32_t piece_bytes;  /* 128 KiB: of rows in one piece of a fill, and of garbage in one commit */
 
@@ -111,6 +111,9 @@ void multiraft_on_partial_frame(struct multiraft *m, uint64_t member, uint64_t n
 void multiraft_on_commit(struct multiraft *m, enum err result, uint64_t now_ms);
 /* False: the store is so full that the rest is needed for the log and for deletions. True at the start. */
 void multiraft_set_room(struct multiraft *m, bool has_room);
+/* The bytes that the store holds, and those that it may still take. They decide how far logs grow beyond
+ * log_bytes. Both are 0 at the start. */
+void multiraft_set_usage(struct multiraft *m, uint64_t used_bytes, uint64_t free_bytes);
 /* A reader of the group's rows has met damage, or a read error. The copy is compared with its peers. */
 void multiraft_on_damage(struct multiraft *m, uint32_t group);
 

@@ -7,7 +7,7 @@
  *     state.c                      the clock, faults, events, peers by id
  *     outbox.c, witness.c          frames to peers; the check of their disks
  *     damage.c                     what is known to be damaged
- *     group.c                      one copy: log, votes, applying, cutting
+ *     group.c, log_limits.c        one copy: log, votes, applying, cutting
  *     status.c, health.c           what nodes say about themselves, and what follows for a group
  *     fitness.c                    which nodes would lead well
  *     lead.c, reconfigure.c        a leadership; the moves of its group
@@ -65,7 +65,8 @@ struct fill {
     enum store_table table; /* the next row to send is at or behind this table and key */
     uint8_t key[STORE_KEY_MAX];
     uint32_t key_n;
-    bool is_unanswered;
+    uint32_t burst;      /* how many pieces are sent together */
+    uint32_t unanswered; /* pieces */
     uint64_t sent_ms, due_ms;
 };
 
@@ -227,6 +228,8 @@ struct multiraft {
     uint64_t resume_ms;
     enum multiraft_mode mode;
     bool has_room, has_members;
+    uint64_t
+        long_logs_bytes; /* what the logs of all groups may take, where that is more than log_bytes each */
 
     struct node_record record; /* its generation is that on disk */
     bool is_dirty;

@@ -152,13 +152,14 @@ static void room_update(struct host *h, uint64_t now_ms)
         h->capacity = volume_capacity(h->volume);
         h->capacity_due_ms = now_ms + CAPACITY_INTERVAL_MS;
     }
-    const uint64_t capacity = h->capacity;
+    const uint64_t capacity = h->capacity, used = volume_used(h->volume);
     /* A store that was full has room again only with some to spare, so that it does not flap. */
     uint64_t reserve = reserve_bytes(capacity) + (h->is_full ? reserve_bytes(capacity) / 8 : 0);
-    h->is_full = volume_used(h->volume) + reserve >= capacity;
+    h->is_full = used + reserve >= capacity;
     h->is_cramped = h->conf.format_max != 1 && store_end_bytes(volume_store(h->volume)) + reserve >= capacity;
     store_journal_set(volume_store(h->volume), JOURNAL_COST, h->conf.format_max);
     multiraft_set_room(h->node, !h->is_full);
+    multiraft_set_usage(h->node, used, h->is_full ? 0 : capacity - reserve - used);
     h->room_due_ms = now_ms + ROOM_INTERVAL_MS;
 }
 

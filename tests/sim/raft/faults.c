@@ -267,6 +267,7 @@ static void world_vary(uint64_t seed, uint32_t nodes)
     world.conf.log_bytes = 500 + random_below(6000);
     world.conf.piece_bytes = 50 + random_below(400);
     world.conf.window_bytes = 1500 + random_below(8000);
+    world.used_bytes = world.free_bytes = seed % 7 < 3 ? 20000u << seed % 7 * 2 : 0;
     world.latency_ms = random_below(4) ? 3 : 30;
     world.disk_ms = random_below(4) ? 4 : 60;
     world.write_ms = random_below(4) ? 250 : 60;

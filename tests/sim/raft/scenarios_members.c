@@ -196,6 +196,104 @@ static void a_fill_that_is_broken_off_begins_again(uint64_t seed)
     world_await(rest_redundant, 10000);
 }
 
+static uint64_t log_bytes_at(const struct node *n)
+{
+    return group_log_bytes(&group_at(n, 0)->log, group_at(n, 0)->log.base);
+}
+
+static const char *is_log_long(void)
+{
+    return log_bytes_at(rest_leader(0)) > 10ull * world.conf.window_bytes ? NULL : "the log stays short";
+}
+
+/* Returns the node that the log is kept for, which is down. */
+static struct node *long_log_make(uint64_t seed)
+{
+    world_init(seed, 3, 1);
+    world.used_bytes = world.free_bytes = 1 << 20;
+    settle();
+    struct node *n = follower(0);
+    node_die(n, DEATH_KILL, UINT64_MAX);
+    world.write_ms = 10;
+    world_await(is_log_long, 60000);
+    world.write_ms = 0;
+    world_run(500);
+    return n;
+}
+
+/* The node's disk is slow, so entries would pile up in its memory without the window. */
+static void a_node_that_was_down_catches_up_from_a_long_log(uint64_t seed)
+{
+    struct node *n = long_log_make(seed), *leader = rest_leader(0);
+    const uint64_t fills = world.fills;
+    n->sync_ms = 400;
+    n->start_ms = world.now_ms;
+    for (const uint64_t end = world.now_ms + 20000; log_bytes_at(leader); world_run(10)) {
+        EXPECT(world.now_ms < end);
+        EXPECT(!n->raft || n->raft->pending.n < 2ull * world.conf.window_bytes);
+    }
+    n->sync_ms = 0;
+    rest_verify();
+    EXPECT(world.fills == fills);
+}
+
+static void a_long_log_shrinks_with_the_free_space(uint64_t seed)
+{
+    struct node *n = long_log_make(seed), *leader = rest_leader(0);
+    const uint64_t before = log_bytes_at(leader), fills = world.fills;
+    world.free_bytes = before;
+    rise_await(&group_at(leader, 0)->log.base);
+    EXPECT(log_bytes_at(leader) > before / 2); /* one commit cuts only a part */
+    world_run(1000);
+    EXPECT(log_bytes_at(leader) <= before / 4 && log_bytes_at(leader) > before / 5);
+    n->start_ms = world.now_ms;
+    rest_verify();
+    EXPECT(world.fills == fills + 1);
+}
+
+static void a_start_loads_only_the_end_of_a_long_log(uint64_t seed)
+{
+    struct node *n = long_log_make(seed), *restarted = rest_leader(0);
+    node_die(restarted, DEATH_KILL, 0);
+    world_run(10000);
+    EXPECT(log_bytes_at(restarted) < 2ull * world.conf.log_bytes);
+    EXPECT(store_count(restarted->disk->store, LOG_TABLE) == group_at(restarted, 0)->log.n);
+    n->start_ms = world.now_ms;
+    rest_verify();
+}
+
+/* Wipes a follower, and returns the most pieces that were in flight to it. */
+static uint32_t fill_pieces_in_flight(uint32_t sync_ms)
+{
+    struct node *n = follower(0);
+    const struct fill *f = &peer_by_member(rest_leader(0)->raft, n->member)->fill;
+    uint32_t most = 0;
+    world.write_ms = 0;
+    wipe(n, 0);
+    n->sync_ms = sync_ms;
+    for (const uint64_t fills = world.fills, end = world.now_ms + 30000; world.fills == fills;) {
+        world_run(1);
+        EXPECT(world.now_ms < end);
+        most = f->unanswered > most ? f->unanswered : most;
+    }
+    n->sync_ms = 0;
+    rest_verify();
+    return most;
+}
+
+static void a_fill_has_several_pieces_in_flight(uint64_t seed)
+{
+    world_init(seed, 3, 1);
+    world.conf.piece_bytes = 1;
+    settle();
+    while (store_count(rest_leader(0)->disk->store, ROWS_TABLE) < 1 + 2 + 4 + 8) {
+        rise_await(&world.acked[0]);
+        rest_verify();
+    }
+    EXPECT(fill_pieces_in_flight(10) == 8);
+    EXPECT(fill_pieces_in_flight(2 * world.conf.tick_ms) == 1);
+}
+
 static void the_loss_of_a_zone_stops_no_group(uint64_t seed)
 {
     world_init(seed, 9, 8);
@@ -309,6 +407,10 @@ const struct scenario scenarios_members[] = {
     SCENARIO(a_fill_under_writes_is_exact),
     SCENARIO(a_lost_answer_costs_no_second_fill),
     SCENARIO(a_fill_that_is_broken_off_begins_again),
+    SCENARIO(a_node_that_was_down_catches_up_from_a_long_log),
+    SCENARIO(a_long_log_shrinks_with_the_free_space),
+    SCENARIO(a_start_loads_only_the_end_of_a_long_log),
+    SCENARIO(a_fill_has_several_pieces_in_flight),
     SCENARIO(the_loss_of_a_zone_stops_no_group),
     SCENARIO(a_backup_is_set_aside_however_often_it_starts),
     SCENARIO(a_backup_is_noticed_after_a_power_cut),

@@ -113,6 +113,7 @@ struct world {
     uint32_t nodes_n;
     uint32_t latency_ms, disk_ms, write_ms; /* the most that each usually takes; write_ms 0: nobody writes */
     uint32_t value_bytes, journal_cost;
+    uint64_t used_bytes, free_bytes; /* what nodes are told of a store without a capacity */
     uint32_t trap_percent; /* of the frames that change a group: the sender loses power, or the link breaks */
     uint64_t acked[MULTIRAFT_GROUPS_MAX];
     uint64_t disks_lost, commits_failed, fills, recoveries, imports, elections, frames;

@@ -222,6 +222,7 @@ static void node_turn(struct node *n)
     uint64_t capacity = n->disk->capacity;
     multiraft_set_room(n->raft,
                        n->tight_until_ms <= world.now_ms && (!capacity || disk_used(n->disk) < capacity / 2));
+    multiraft_set_usage(n->raft, world.used_bytes, capacity ? 0 : world.free_bytes);
     events_take(n);
     if (!n->raft)
         return;
