@@ -21,6 +21,7 @@ covey_library(NAME node_mesh
     retained.c
     retained_confirm.c
     retained_exchange.c
+    retained_snapshot.c
     retained_sync.c
     routes_sync.c
     shard_frames.c

@@ -216,6 +216,8 @@ void retained_on_reset(struct mesh *m, struct peer *p)
     r->missed &= ~(1ull << p->number);
     if (r->sync)
         retained_sync_on_reset(r->sync, p->number, role);
+    if (r->sync && p->features & RPC_FEATURE_RETAINED_SNAPSHOT)
+        retained_sync_snapshot_begin(r->sync, p->number);
 }
 
 void retained_on_forgotten(struct mesh *m, struct peer *p)
@@ -308,12 +310,11 @@ bool retained_is_complete(const struct mesh *m)
     return m->retained->is_complete || !has_reachable(m);
 }
 
-/* A node that starts is not ready before its first comparison, so both sides make each turn a step of their
- * scan. */
+/* A node that starts is not ready before its first comparison, so both sides make each turn a step of it. */
 bool retained_is_urgent(const struct mesh *m)
 {
     const struct retaining *r = m->retained;
-    return r->sync && r->has_more && retained_sync_is_first_scan(r->sync);
+    return r->sync && r->has_more && retained_sync_is_urgent(r->sync);
 }
 
 static void step(struct mesh *m)

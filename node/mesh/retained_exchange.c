@@ -10,6 +10,8 @@
 /* A look-up costs about as much as copying so many bytes. */
 enum { LOOKUP_BYTES = 1024 };
 enum { BUCKET_KEY_N = 2, ITEM_HEAD_N = 2 + 8 + 8, LISTS_BYTES_MAX = 1 << 20, WANTED_BYTES_MAX = 4 << 20 };
+/* An empty page asks for a whole bucket, so the bytes of pages do not bound the records that they bring. */
+enum { UNANSWERED_PAGES_MAX = 32 };
 
 static struct bytes bucket_prefix(uint8_t buf[BUCKET_KEY_N], uint32_t bucket)
 {
@@ -39,15 +41,21 @@ void exchange_drop(struct sync_peer *p)
 
 /* ---- records to the peer -------------------------------------------------------------------------- */
 
-static void items_flush(struct retained_sync *rs, const struct sync_peer *p)
+void exchange_items_send(struct retained_sync *rs, const struct sync_peer *p, struct rpc_retained frame)
 {
-    struct rpc_retained r = {.items = rs->items, .n = rs->items_n, .is_repair = true};
-    if (!rs->items_n)
-        return;
+    frame.items = rs->items;
+    frame.n = rs->items_n;
+    frame.is_repair = frame.n > 0;
     rpc_buf_reset(&rs->scratch);
-    rpc_retained_put(&rs->scratch, &r);
+    rpc_retained_put(&rs->scratch, &frame);
     rs->conf.send(rs->conf.ctx, p->number, RPC_RETAINED, rpc_buf_bytes(&rs->scratch));
     rs->items_n = rs->items_bytes = 0;
+}
+
+static void items_flush(struct retained_sync *rs, const struct sync_peer *p)
+{
+    if (rs->items_n)
+        exchange_items_send(rs, p, (struct rpc_retained){0});
 }
 
 static struct rpc_retained_item *item_add(struct retained_sync *rs)
@@ -161,7 +169,7 @@ static bool walk(struct retained_sync *rs, struct sync_peer *p)
 
 static void answer(struct retained_sync *rs, struct sync_peer *p)
 {
-    struct rpc_retained_want w = {p->wants, p->wants_n};
+    struct rpc_retained_want w = {.keys = p->wants, .n = p->wants_n};
     items_flush(rs, p);
     rpc_buf_reset(&rs->scratch);
     rpc_retained_want_put(&rs->scratch, &w);
@@ -252,6 +260,10 @@ bool exchange_on_want(struct retained_sync *rs, struct sync_peer *p, const struc
 {
     uint64_t bytes = 0;
     (void)rs;
+    if (w->is_snapshot) {
+        p->parts_owed += !p->is_snapshot_sent;
+        return true;
+    }
     for (uint32_t i = 0; i < w->n; i++)
         bytes += 2 + w->keys[i].n;
     if (!p->unanswered || p->wanted.n + bytes > WANTED_BYTES_MAX)
@@ -268,23 +280,28 @@ bool exchange_on_want(struct retained_sync *rs, struct sync_peer *p, const struc
     return true;
 }
 
-static void wanted_step(struct retained_sync *rs, struct sync_peer *p)
+void exchange_offer_key(struct retained_sync *rs, const struct sync_peer *p, struct bytes key)
 {
     uint8_t buf[RETAINED_META_KEY_MAX];
+    struct retained_meta m;
+    struct bytes value;
+    sync_spend(rs, 0);
+    if (key.n > RETAINED_KEY_MAX)
+        return;
+    struct bytes meta_key = retained_meta_key(buf, key);
+    if (store_get(rs->reader, STORE_RETAINED_META, meta_key, &value) != OK ||
+        !retained_meta_read(&m, meta_key, value) || !stamp_counts(rs, &m))
+        return;
+    m.key = key; /* stays while the records gather */
+    offer(rs, p, &m);
+}
+
+static void wanted_step(struct retained_sync *rs, struct sync_peer *p)
+{
     while (p->wanted_at < p->wanted.n && may_go_on(rs, p)) {
         struct bytes key = bytes_of(p->wanted.b + p->wanted_at + 2, be16_get(p->wanted.b + p->wanted_at));
-        struct retained_meta m;
-        struct bytes value;
         p->wanted_at += 2 + key.n;
-        sync_spend(rs, 0);
-        if (key.n > RETAINED_KEY_MAX)
-            continue;
-        struct bytes meta_key = retained_meta_key(buf, key);
-        if (store_get(rs->reader, STORE_RETAINED_META, meta_key, &value) != OK ||
-            !retained_meta_read(&m, meta_key, value) || !stamp_counts(rs, &m))
-            continue;
-        m.key = key; /* stays while the records gather */
-        offer(rs, p, &m);
+        exchange_offer_key(rs, p, key);
     }
     items_flush(rs, p);
     if (p->wanted_at < p->wanted.n)
@@ -338,7 +355,7 @@ static void list_step(struct retained_sync *rs, struct sync_peer *p)
     while (p->bucket < RETAINED_BUCKETS && !bucket_differs(p))
         p->bucket++;
     while (p->bucket < RETAINED_BUCKETS && p->burst_bytes < burst_max && may_go_on(rs, p) &&
-           !rs->conf.is_busy(rs->conf.ctx)) {
+           p->unanswered < UNANSWERED_PAGES_MAX && !rs->conf.is_busy(rs->conf.ctx)) {
         page_send(rs, p);
         while (p->bucket < RETAINED_BUCKETS && !bucket_differs(p))
             p->bucket++;

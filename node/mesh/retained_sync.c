@@ -52,12 +52,6 @@ void retained_sync_on_gone(struct retained_sync *rs, uint32_t peer)
     free(p);
 }
 
-static void unsettle(struct retained_sync *rs, struct sync_peer *p)
-{
-    rs->conf.mark(rs->conf.ctx, p->number);
-    p->is_settled = false;
-}
-
 void retained_sync_on_reset(struct retained_sync *rs, uint32_t peer, enum retained_sync_role role)
 {
     CHECK(peer < PEERS_MAX);
@@ -125,10 +119,10 @@ bool retained_sync_is_compared(const struct retained_sync *rs, uint32_t peer)
     return rs->peers[peer] && rs->peers[peer]->is_compared;
 }
 
-bool retained_sync_is_first_scan(const struct retained_sync *rs)
+bool retained_sync_is_urgent(const struct retained_sync *rs)
 {
-    for (uint32_t i = 0; rs->is_scanning && i < PEERS_MAX; i++) {
-        if (rs->peers[i] && !rs->peers[i]->is_compared)
+    for (uint32_t i = 0; rs->has_work && i < PEERS_MAX; i++) {
+        if (rs->peers[i] && !rs->peers[i]->is_compared && !peer_is_idle(rs->peers[i]))
             return true;
     }
     return false;
@@ -164,6 +158,8 @@ static bool on_items(struct retained_sync *rs, uint32_t peer, struct bytes body,
         rs->conf.confirm(rs->conf.ctx, peer, r.ticket);
     if (rs->peers[peer])
         rs->peers[peer]->has_repaired |= r.is_repair;
+    if (rs->peers[peer] && r.ends_part)
+        snapshot_on_part(rs, rs->peers[peer], &r);
     return true;
 }
 
@@ -194,6 +190,7 @@ bool retained_sync_on_frame(struct retained_sync *rs, uint32_t peer, unsigned op
     struct sync_peer *p = rs->peers[peer];
     struct rpc_retained list;
     struct rpc_retained_want want;
+    rs->has_work = true;
     if (op == RPC_RETAINED)
         return on_items(rs, peer, body, arena);
     if (!p || p->pushes)
@@ -339,6 +336,8 @@ static void scan_step(struct retained_sync *rs)
 
 static void settle(struct retained_sync *rs)
 {
+    if (snapshot_is_arriving(rs))
+        return;
     for (uint32_t i = 0; i < PEERS_MAX; i++) {
         struct sync_peer *p = rs->peers[i];
         if (p && !p->is_settled)
@@ -367,6 +366,7 @@ bool retained_sync_step(struct retained_sync *rs, uint64_t mono_ms, uint64_t wal
     rs->now_ms = mono_ms;
     rs->wall_ms = wall_ms;
     rs->left = rs->conf.step_items;
+    rs->has_work = false;
     rounds_start(rs);
     repairs_pass_on(rs);
     settle(rs); /* before the snapshot is taken */
@@ -375,11 +375,14 @@ bool retained_sync_step(struct retained_sync *rs, uint64_t mono_ms, uint64_t wal
     scan_step(rs);
     for (uint32_t i = 0; i < PEERS_MAX && rs->left; i++) {
         struct sync_peer *p = rs->peers[(rs->first + i) % PEERS_MAX];
-        if (p && !peer_is_idle(p))
+        if (p && !peer_is_idle(p)) {
+            snapshot_step(rs, p);
             exchange_step(rs, p);
+        }
         if (!rs->left)
             rs->first = (rs->first + i) % PEERS_MAX + 1;
     }
     store_read_end(rs->reader);
+    rs->has_work = !rs->left;
     return !retained_sync_is_idle(rs);
 }

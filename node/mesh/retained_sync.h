@@ -17,6 +17,11 @@
  * all are answered; the leader answers when it can store more. So both keep a bounded amount in memory,
  * whatever the stores hold. Either may lead; a peer that does not know digests is sent everything.
  *
+ * A comparison brings records from all peers at once, and in the order of their hashes, so each costs a page
+ * of the store. A node that has none therefore first gets a snapshot: one peer's messages in the order of
+ * their topics, a part for each request. The snapshot need not be exact or complete, since the comparisons
+ * follow.
+ *
  * Pure; one thread. Work is done by retained_sync_step(), a small piece at a time. */
 
 #include "node/core/retain/retained_meta.h"
@@ -60,6 +65,9 @@ enum retained_sync_role {
     RETAINED_SYNC_PUSHES,  /* the peer does not know digests: everything goes to it, once */
 };
 void retained_sync_on_reset(struct retained_sync *rs, uint32_t peer, enum retained_sync_role role);
+/* Asks the peer for a snapshot if the store is empty and none is arriving. Call it after
+ * retained_sync_on_reset(), for a peer with RPC_FEATURE_RETAINED_SNAPSHOT. */
+void retained_sync_snapshot_begin(struct retained_sync *rs, uint32_t peer);
 void retained_sync_on_gone(struct retained_sync *rs, uint32_t peer);
 /* Something was lost here or on the way to the peer: a round soon. */
 void retained_sync_again(struct retained_sync *rs, uint32_t peer);
@@ -77,8 +85,8 @@ bool retained_sync_step(struct retained_sync *rs, uint64_t mono_ms, uint64_t wal
 /* Has a comparison with the peer come to its end since its conversation began? What it brought is applied
  * then, though perhaps not yet stored. */
 bool retained_sync_is_compared(const struct retained_sync *rs, uint32_t peer);
-/* Is a scan under way for a peer with which no comparison has ended yet? */
-bool retained_sync_is_first_scan(const struct retained_sync *rs);
+/* Whether a first comparison with a peer is under way, and a step may have work now. */
+bool retained_sync_is_urgent(const struct retained_sync *rs);
 /* Is so much different between us and a peer that it is worth to hurry? */
 bool retained_sync_is_far(const struct retained_sync *rs);
 /* Is anything under way? */

@@ -2,7 +2,7 @@
 #ifndef COVEY_MESH_RETAINED_SYNC_I_H
 #define COVEY_MESH_RETAINED_SYNC_I_H
 
-/* The inside of a retained_sync, for its two files. */
+/* The inside of a retained_sync, for its files. */
 
 #include "node/core/roam/peers.h"
 #include "node/mesh/retained_sync.h"
@@ -60,6 +60,14 @@ struct sync_peer {
     /* pushing */
     bool is_pushing;
     struct place push;
+    /* a snapshot from the peer */
+    bool is_snapshot_source;
+    uint32_t parts_asked;
+    uint64_t part_due_ms; /* 0: the next step sets it */
+    /* a snapshot for the peer */
+    bool is_snapshot_sent;
+    uint32_t parts_owed;
+    struct place snapshot; /* a key of STORE_RETAINED */
 
     bool in_scan; /* the scan under way began after it was asked for */
     uint64_t differ[RETAINED_BUCKETS / 64];
@@ -73,6 +81,7 @@ struct retained_sync {
     uint32_t first; /* who is served first in the next step */
     uint64_t now_ms, wall_ms, round_ms;
     uint32_t left; /* of the step's records */
+    bool has_work; /* the last step has reached its limit, or a frame has come since */
 
     bool is_scanning;
     struct place scan;
@@ -96,7 +105,8 @@ static inline bool sync_spend(struct retained_sync *rs, uint32_t bytes)
 static inline bool peer_is_idle(const struct sync_peer *p)
 {
     return !p->wants_round && !p->in_round && !p->pages && !p->has_theirs && !p->is_listing &&
-           !p->unanswered && !p->owes_end && p->wanted_at == p->wanted.n && !p->is_pushing;
+           !p->unanswered && !p->owes_end && p->wanted_at == p->wanted.n && !p->is_pushing &&
+           !p->is_snapshot_source && !p->parts_owed;
 }
 
 /* Much is different: a node that is new, or was away for long. */
@@ -109,6 +119,12 @@ static inline bool peer_is_far(const struct sync_peer *p)
 static inline bool sync_has_room(const struct retained_sync *rs, const struct sync_peer *p)
 {
     return rs->conf.has_room(rs->conf.ctx, p->number);
+}
+
+static inline void unsettle(struct retained_sync *rs, struct sync_peer *p)
+{
+    rs->conf.mark(rs->conf.ctx, p->number);
+    p->is_settled = false;
 }
 
 static inline bool stamp_counts(const struct retained_sync *rs, const struct retained_meta *m)
@@ -130,5 +146,15 @@ void exchange_drop(struct sync_peer *p);
 bool exchange_on_list(struct retained_sync *rs, struct sync_peer *p, const struct rpc_retained *list);
 bool exchange_on_want(struct retained_sync *rs, struct sync_peer *p, const struct rpc_retained_want *want);
 void exchange_begin(struct sync_peer *p, uint32_t differed);
+/* Gathers the record of a key for the peer, if there is one. The key stays valid until it is sent. */
+void exchange_offer_key(struct retained_sync *rs, const struct sync_peer *p, struct bytes key);
+/* Sends a frame with these flags and the gathered records. */
+void exchange_items_send(struct retained_sync *rs, const struct sync_peer *p, struct rpc_retained frame);
+
+/* ---- retained_snapshot.c ---- */
+bool snapshot_is_arriving(const struct retained_sync *rs);
+void snapshot_on_part(struct retained_sync *rs, struct sync_peer *p, const struct rpc_retained *end);
+/* Asks for parts, and sends one that is owed. The reader is open. */
+void snapshot_step(struct retained_sync *rs, struct sync_peer *p);
 
 #endif

@@ -190,6 +190,7 @@ struct rpc_retained { /* RETAINED; RETAINED_BUCKET without records */
     uint32_t bucket;
     bool is_last;
     bool is_repair;  /* of RETAINED */
+    bool ends_part;  /* of RETAINED, in a snapshot */
     uint64_t ticket; /* of RETAINED; not 0: RETAINED_STORED is wanted */
 };
 void rpc_retained_put(struct rpc_buf *b, const struct rpc_retained *m);
@@ -215,6 +216,7 @@ bool rpc_retained_digests_read(struct rpc_retained_digests *m, struct bytes body
 struct rpc_retained_want {
     struct bytes *keys;
     uint32_t n;
+    bool is_snapshot;
 };
 void rpc_retained_want_put(struct rpc_buf *b, const struct rpc_retained_want *m);
 bool rpc_retained_want_read(struct rpc_retained_want *m, struct bytes body, struct rpc_arena *a);

@@ -28,6 +28,8 @@ void rpc_retained_put(struct rpc_buf *b, const struct rpc_retained *m)
     p.items = list;
     p.n_items = m->n;
     p.is_repair = m->is_repair;
+    p.ends_part = m->ends_part;
+    p.is_last = m->is_last;
     p.ticket = m->ticket;
     rpc_pack(b, &p.base);
     free(items);
@@ -39,7 +41,11 @@ bool rpc_retained_read(struct rpc_retained *m, struct bytes body, struct rpc_are
     const Covey__Rpc__Retained *p = rpc_unpack(&covey__rpc__retained__descriptor, body, a);
     if (!p)
         return false;
-    *m = (struct rpc_retained){.n = (uint32_t)p->n_items, .is_repair = p->is_repair, .ticket = p->ticket};
+    *m = (struct rpc_retained){.n = (uint32_t)p->n_items,
+                               .is_repair = p->is_repair,
+                               .ends_part = p->ends_part,
+                               .is_last = p->is_last,
+                               .ticket = p->ticket};
     m->items = rpc_arena_take(a, p->n_items * sizeof *m->items);
     for (uint32_t i = 0; m->items && i < m->n; i++) {
         const Covey__Rpc__Retained__Item *item = p->items[i];
@@ -132,6 +138,7 @@ void rpc_retained_want_put(struct rpc_buf *b, const struct rpc_retained_want *m)
         keys[i] = rpc_data(m->keys[i]);
     p.keys = keys;
     p.n_keys = m->n;
+    p.is_snapshot = m->is_snapshot;
     rpc_pack(b, &p.base);
     free(keys);
 }
@@ -141,7 +148,7 @@ bool rpc_retained_want_read(struct rpc_retained_want *m, struct bytes body, stru
     const Covey__Rpc__RetainedWant *p = rpc_unpack(&covey__rpc__retained_want__descriptor, body, a);
     if (!p)
         return false;
-    *m = (struct rpc_retained_want){.n = (uint32_t)p->n_keys};
+    *m = (struct rpc_retained_want){.n = (uint32_t)p->n_keys, .is_snapshot = p->is_snapshot};
     m->keys = rpc_arena_take(a, p->n_keys * sizeof *m->keys);
     for (uint32_t i = 0; m->keys && i < m->n; i++) {
         if (!is_key(p->keys[i]))

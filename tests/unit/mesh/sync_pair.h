@@ -37,6 +37,7 @@ struct side {
     struct retained_sync *sync;
     struct store_batch arriving; /* applied, not yet stored */
     bool is_marked;              /* since the mark not all of it was stored */
+    bool is_busy;
     struct sent out[FRAMES_MAX];
     unsigned out_n, out_done;
     uint64_t sent[256]; /* frames by opcode */
@@ -176,7 +177,7 @@ static inline bool on_is_settled(void *ctx, uint32_t peer)
 static inline bool on_is_busy(void *ctx)
 {
     struct side *s = ctx;
-    return pair_random(s->pair, 100) < s->pair->busy_percent;
+    return s->is_busy || pair_random(s->pair, 100) < s->pair->busy_percent;
 }
 
 static inline void on_apply(void *ctx, uint32_t peer, const struct rpc_retained_item *item)

@@ -347,7 +347,7 @@ static void digests_and_wants_round(void **state)
     assert_memory_equal(out.digests, digests, sizeof digests);
     assert_true(cut_everywhere(c, retained_digests_any) > 8000);
     struct bytes keys[] = {bytes_str("a"), bytes_str("b/c")};
-    struct rpc_retained_want want = {keys, 2}, want_out;
+    struct rpc_retained_want want = {.keys = keys, .n = 2}, want_out;
     rpc_buf_reset(&c->buf);
     rpc_retained_want_put(&c->buf, &want);
     assert_true(rpc_retained_want_read(&want_out, whole(c), c->arena) && want_out.n == 2);

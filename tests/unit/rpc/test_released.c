@@ -65,7 +65,9 @@ static void features_keep_their_bits(void **state)
                                         [14] = RPC_FEATURE_JOB_RESULTS,
                                         [15] = RPC_FEATURE_JOB_KEYS,
                                         [16] = RPC_FEATURE_FORMAT_2,
-                                        [17] = RPC_FEATURE_RIGHTS};
+                                        [17] = RPC_FEATURE_RIGHTS,
+                                        [20] = RPC_FEATURE_RETAINED_SNAPSHOT,
+                                        [21] = RPC_FEATURE_FORMAT_3};
     (void)state;
     for (unsigned bit = 0; bit < sizeof features / sizeof *features; bit++)
         if (features[bit])
