@@ -16,19 +16,22 @@ struct question {
 static void on_question(struct shard *sh, void *arg)
 {
     struct question *q = arg;
-    if (!sh->partitions)
-        return;
     const struct session *s = session_find_any(sh, q->client_id);
-    q->bits = (sh->partitions->led[node_partition(sh->node, q->client_id)] ? PRESENCE_LEADER : 0U) |
-              (session_find_proxy(sh, q->client_id) ? PRESENCE_EDGE : 0U) |
-              (s && s->conn ? PRESENCE_ATTACHED : 0U);
+    q->bits |= (sh->partitions->led[node_partition(sh->node, q->client_id)] ? PRESENCE_LEADER : 0U) |
+               (session_find_proxy(sh, q->client_id) ? PRESENCE_EDGE : 0U) |
+               (s && s->conn ? PRESENCE_ATTACHED : 0U);
 }
 
 unsigned presence_get(const struct admin_env *env, struct bytes client_id)
 {
-    struct question q = {client_id, PRESENCE_CERTAIN};
-    if (env->conf.replication)
-        shard_ask(env->conf.io, node_home(env->conf.node, client_id), on_question, &q);
+    struct question q = {client_id, 0};
+    if (!env->conf.replication || !node_conf(env->conf.node)->partitions.count)
+        return PRESENCE_CERTAIN;
+    const uint32_t home = node_home(env->conf.node, client_id);
+    const uint32_t of_partition = node_partition_shard(env->conf.node, client_id);
+    shard_ask(env->conf.io, home, on_question, &q);
+    if (of_partition != home)
+        shard_ask(env->conf.io, of_partition, on_question, &q);
     return q.bits;
 }
 

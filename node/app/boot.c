@@ -45,6 +45,7 @@ enum err boot_load(struct boot *boot, struct store *store, struct log_sink *log)
     store_batch_put(&b, STORE_META, bytes_str("boot_epoch"), bytes_of(epoch, sizeof epoch));
     if (store_get(r, STORE_META, bytes_str("workers"), &v) == OK && v.n == 4)
         boot->workers_before = be32_get(v.p);
+    boot->had_even_homes = store_get(r, STORE_META, bytes_str("even_homes"), &v) == OK;
     store_look_end(r);
     e = store_commit(store, batches, 1);
     store_batch_fini(&b);
@@ -59,11 +60,12 @@ void boot_workers_store(const struct boot *boot, uint32_t count, struct store *s
     uint8_t workers[4];
     struct store_batch b;
     const struct store_batch *batches[1] = {&b};
-    if (boot->workers_before == count)
+    if (boot->workers_before == count && boot->had_even_homes)
         return;
     be32_put(workers, count);
     store_batch_init(&b);
     store_batch_put(&b, STORE_META, bytes_str("workers"), bytes_of(workers, sizeof workers));
+    store_batch_put(&b, STORE_META, bytes_str("even_homes"), bytes_str(""));
     enum err e = store_commit(store, batches, 1);
     store_batch_fini(&b);
     if (e != OK)

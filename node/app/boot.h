@@ -15,11 +15,13 @@ struct boot {
     uint64_t own_ms;         /* when the node started, by its own time */
     int64_t ahead_ms;        /* see own_time.h */
     uint32_t workers_before; /* 0: this is the first start */
+    bool had_even_homes;     /* false: release 0.3.0 or an earlier one has used the store last, or none */
 };
 
 /* Fills *boot, and records this start. *boot is zeroed but for an epoch that the new one has to exceed. */
 MUST_USE enum err boot_load(struct boot *boot, struct store *store, struct log_sink *log);
-/* Records the number of workers. Call it when the sessions are loaded, which needs the old number. */
+/* Records how client ids are spread over workers. Call it when the sessions are loaded, which needs the old
+ * record. */
 void boot_workers_store(const struct boot *boot, uint32_t count, struct store *store, struct log_sink *log);
 
 #endif

@@ -121,6 +121,7 @@ static enum err replication_make(struct parts *p, struct node_conf *nc)
     e = e == OK ? replication_new(&p->replication, &nc->partitions, &rc) : e;
     nc->partitions.key_before = p->restart.is_due ? &p->restart.key_before : NULL;
     nc->had_no_partitions = replication_is_new(&rc);
+    nc->had_homes_by_partition = !p->boot.had_even_homes;
     return e;
 }
 

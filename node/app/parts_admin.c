@@ -97,7 +97,7 @@ static int bridge_connect(void *parts)
 static uint32_t bridge_queue_length(void *parts, const char *client_id)
 {
     const struct parts *p = parts;
-    return bridges_queue_length(p->io, node_home(p->node, bytes_str(client_id)), client_id);
+    return bridges_queue_length(p->io, p->node, client_id);
 }
 
 enum err parts_bridges_start(struct parts *p)

@@ -234,7 +234,7 @@ void conn_redirect(struct conn *c, const char *text, const char *reference);
 /* Looks at the first bytes of a connection for the client id whose home the connection belongs to. */
 enum conn_peek {
     CONN_PEEK_MORE, /* not a whole CONNECT yet; gather as conn_need() says */
-    CONN_PEEK_HERE, /* nothing to look up (malformed, no client id, not MQTT): see node_home_for_new_id() */
+    CONN_PEEK_HERE, /* nothing to look up (malformed, no client id, not MQTT): any shard serves it */
     CONN_PEEK_ID,   /* *client_id is set */
 };
 enum conn_peek conn_peek(const uint8_t *p, size_t n, const struct settings *settings,

@@ -30,8 +30,6 @@ const char will_reserved[] = "The Will Topic is reserved for the server";
 struct bytes connect_id_assign(struct shard *sh, char buf[CONNECT_ASSIGNED_MAX])
 {
     struct bytes id;
-    const uint32_t partitions = sh->node->conf.partitions.count;
-    CHECK(!partitions || sh->number < partitions); /* else the loop would never end */
     do {
         int n = snprintf(buf, CONNECT_ASSIGNED_MAX, "covey-%016llx%04x", (unsigned long long)shard_random(sh),
                          (unsigned)(shard_random(sh) & 0xffff));

@@ -99,38 +99,48 @@ uint32_t node_partition(const struct node *n, struct bytes client_id)
     return partition_of_id(&n->conf.partitions.key, n->conf.partitions.count, client_id);
 }
 
-/* With partitions, a client id's home is the shard that runs its partition whenever this node leads it. */
-static uint32_t home_of(const struct node *n, struct bytes client_id, uint32_t shards, bool by_partition)
+uint32_t node_partition_shard(const struct node *n, struct bytes client_id)
+{
+    return n->conf.partitions.count ? node_partition(n, client_id) % n->conf.shards : node_home(n, client_id);
+}
+
+/* A partition is pinned if the home of its client ids is the shard that runs it, which saves mail between
+ * threads. Each shard has equally many of those. The ids of the remaining partitions are spread over all. */
+static uint32_t partitions_pinned(const struct node *n, uint32_t shards)
+{
+    return n->conf.partitions.count - n->conf.partitions.count % shards;
+}
+
+static uint32_t home_of(const struct node *n, struct bytes client_id, uint32_t shards,
+                        const struct partition_key *key, uint32_t pinned)
 {
     uint8_t h[crypto_shorthash_BYTES];
     if (shards == 1)
         return 0;
-    if (by_partition)
-        return node_partition(n, client_id) % shards;
+    const uint32_t partition = pinned ? partition_of_id(key, n->conf.partitions.count, client_id) : 0;
+    if (partition < pinned)
+        return partition % shards;
     crypto_shorthash(h, client_id.p, client_id.n, n->conf.home_key);
     return be32_get(h) % shards;
 }
 
-uint32_t node_home_among(const struct node *n, struct bytes client_id, uint32_t shards)
-{
-    return home_of(n, client_id, shards, n->conf.partitions.count != 0);
-}
-
 uint32_t node_home(const struct node *n, struct bytes client_id)
 {
-    return node_home_among(n, client_id, n->conf.shards);
+    return home_of(n, client_id, n->conf.shards, &n->conf.partitions.key,
+                   partitions_pinned(n, n->conf.shards));
 }
 
-uint32_t node_home_for_new_id(const struct node *n, uint32_t shard)
+bool node_has_homes_at(const struct node *n, uint32_t partition, uint32_t shard)
 {
-    return n->conf.partitions.count ? shard % n->conf.partitions.count : shard;
+    return partition >= partitions_pinned(n, n->conf.shards) || partition % n->conf.shards == shard;
 }
 
 uint32_t node_home_before(const struct node *n, struct bytes client_id)
 {
-    if (n->conf.partitions.key_before)
-        return partition_of_id(n->conf.partitions.key_before, n->conf.partitions.count, client_id) %
-               n->conf.shards;
-    return home_of(n, client_id, n->conf.shards_before ? n->conf.shards_before : n->conf.shards,
-                   n->conf.partitions.count && !n->conf.had_no_partitions);
+    const struct node_conf *c = &n->conf;
+    if (c->partitions.key_before)
+        return home_of(n, client_id, c->shards, c->partitions.key_before, partitions_pinned(n, c->shards));
+    const uint32_t shards = c->shards_before ? c->shards_before : c->shards;
+    const uint32_t pinned = c->had_homes_by_partition ? c->partitions.count : partitions_pinned(n, shards);
+    return home_of(n, client_id, shards, &c->partitions.key, c->had_no_partitions ? 0 : pinned);
 }

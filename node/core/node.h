@@ -21,13 +21,14 @@ struct trace_sink;
 struct vet_ops;
 
 struct node_conf {
-    const char *name;       /* "covey@127.0.0.1" */
-    const char *version;    /* "0.1.0" */
-    uint32_t shards;        /* 1..NODE_SHARDS_MAX */
-    uint64_t seed;          /* of hashes and random choices */
-    uint8_t home_key[16];   /* of the hash that finds a client id's home; the same at each start */
-    uint32_t shards_before; /* how many there were when the store was last used; 0: as many */
-    bool had_no_partitions; /* when the store was last used, so that client ids had other homes */
+    const char *name;            /* "covey@127.0.0.1" */
+    const char *version;         /* "0.1.0" */
+    uint32_t shards;             /* 1..NODE_SHARDS_MAX */
+    uint64_t seed;               /* of hashes and random choices */
+    uint8_t home_key[16];        /* of the hash that finds a client id's home; the same at each start */
+    uint32_t shards_before;      /* how many there were when the store was last used; 0: as many */
+    bool had_no_partitions;      /* when the store was last used, so that client ids had other homes */
+    bool had_homes_by_partition; /* likewise: up to release 0.3.0, the partition alone decided the home */
     uint64_t boot_wall_ms;
     struct node_id id;         /* of the data directory */
     uint64_t epoch;            /* of this start of it */
@@ -73,9 +74,11 @@ void node_set_settings(struct node *n, const struct settings *settings);
 struct shard *node_shard(struct node *n, uint32_t number);
 /* The shard that a client id lives on. Any thread. */
 uint32_t node_home(const struct node *n, struct bytes client_id);
-/* The shard that serves a CONNECT without a client id, which `shard` has accepted. It is the home of some
- * ids: with partitions, a shard whose number no partition has is the home of none. Any thread. */
-uint32_t node_home_for_new_id(const struct node *n, uint32_t shard);
+/* The shard that runs a client id's replicated session while this node leads it; without partitions, the id's
+ * home. Any thread. */
+uint32_t node_partition_shard(const struct node *n, struct bytes client_id);
+/* Whether the shard is the home of some client ids of the partition. */
+bool node_has_homes_at(const struct node *n, uint32_t partition, uint32_t shard);
 /* The partition of a client id's persistent session, on a node that replicates sessions. Any thread. */
 uint32_t node_partition(const struct node *n, struct bytes client_id);
 /* What the shards know of the other nodes; the cluster thread writes it. */

@@ -315,7 +315,6 @@ static void wait_look(struct ioconn *ic, uint8_t *p, size_t n)
         wait_more(ic, p, n);
         return;
     case CONN_PEEK_HERE:
-        home = node_home_for_new_id(w->io->node, w->number);
         break;
     case CONN_PEEK_ID:
         home = node_home(w->io->node, client_id);

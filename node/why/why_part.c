@@ -306,7 +306,7 @@ static void state_put(struct admin_env *env, struct gather *g, json_t *part)
     }
     if (g->q->client.n) {
         g->subs.n = 0; /* those of the client alone */
-        shard_ask(io, node_home(env->conf.node, g->q->client), client_call, g);
+        shard_ask(io, session_worker(env->conf.io, env->conf.node, g->q->client), client_call, g);
     }
     json_put(part, "is_on", json_boolean(g->is_on));
     json_put(part, "watched_ms", json_of_u64(g->watched_ms));

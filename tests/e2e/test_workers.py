@@ -2,8 +2,9 @@
 """A cluster serves every kind of client with any number of workers, also with more workers than partitions."""
 import subprocess
 
-from harness import wire
-from partitions import STORED, PartitionCase
+from harness import until, wire
+from partitions import STORED, PartitionCase, local_sessions
+from test_plugins import library
 
 CLIENTS = 60    # the kernel spreads them over the workers that accept
 
@@ -29,3 +30,42 @@ class Workers(PartitionCase):
             assigned = first.connack.prop(wire.ASSIGNED_ID)
             self.assertTrue(self.stored(nodes[n % 3], assigned).connack.session_present)
             first.expect_disconnect(0x8E, timeout=30)
+
+
+class OddWorkers(PartitionCase):
+    """With 9 workers, the clients of 7 partitions are served by other workers than those that run their sessions."""
+    NAMES = [f"dev{n}" for n in range(CLIENTS)]
+
+    def test_commands_and_plugins_reach_each_client_also_after_a_failover(self) -> None:
+        nodes = self.replicated({"node.workers": 9, "plugins.mosquitto": {"p": {"file": library("newer")}}}, disk=self.quiet_disk())
+        self.await_spread(nodes)
+        until(lambda: "running" in nodes[0].ask("plugins", "list"), 20, nodes[0].log)
+        clients = {name: self.stored(nodes[0], name) if n % 3 else self.connected(nodes[0], name) for n, name in enumerate(self.NAMES)}
+        sender = self.stored(nodes[0], "sender")
+        for name, client in clients.items():
+            self.assertEqual(nodes[1].ask("clients", "show", name).count(f"Client({name},"), 1)
+            nodes[1].ask("subscriptions", "add", name, "all", "2")
+            for payload in (b"first", b"second"):
+                sender.publish(f"tell/{name}", payload, qos=1)
+                self.assertEqual(client.recv_publish("told", timeout=30).payload, payload)
+            client.publish("nobody", qos=2)     # its commit has all that came before
+        nodes[2].kill()
+        nodes.await_state("degraded")
+        sender.publish("all", b"after", qos=2)
+        for name, client in clients.items():
+            self.assertEqual(client.recv_publish("all", timeout=30).payload, b"after")
+            nodes[1].ask("clients", "kick", name)
+            client.expect_disconnect(0x98, timeout=30)
+
+    def test_local_sessions_of_all_workers_are_imported(self) -> None:
+        nodes = self.cluster(2, {"node.workers": 9, "cluster.without_majority": "serve"}, start=False).start([0])
+        for name in self.NAMES:
+            client = self.connected(nodes[0], name, STORED, clean=False, timeout=30)
+            client.subscribe("all", qos=2)
+            client.disconnect()
+        self.connected(nodes[0], "sender").publish("all", b"kept", qos=2)
+        self.assertEqual(local_sessions(nodes[0]), CLIENTS)
+        nodes.start([1])
+        until(lambda: local_sessions(nodes[0]) == 0, 60, nodes.log)
+        for name in self.NAMES:
+            self.assertEqual(self.stored(nodes[1], name).recv_publish("all", timeout=30).payload, b"kept")

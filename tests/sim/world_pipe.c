@@ -16,8 +16,8 @@ struct pipe_end *pipe_new(struct world *w, uint32_t node, const char *client_id)
     p->world = w;
     p->node = node;
     p->is_open = true;
-    const uint32_t home = client_id[0] ? node_home(n->node, bytes_str(client_id))
-                                       : node_home_for_new_id(n->node, (uint32_t)world_random(w, n->shards));
+    const uint32_t home =
+        client_id[0] ? node_home(n->node, bytes_str(client_id)) : (uint32_t)world_random(w, n->shards);
     conn_init(&p->core, node_shard(n->node, home), &n->settings, &peer);
     for (unsigned i = 0;; i++) {
         CHECK(i < PIPES_MAX);

@@ -295,7 +295,8 @@ static void show(struct api_call *c)
 static enum act_result kick_one(const struct api_call *c, struct bytes client_id)
 {
     struct act a = {.client_id = client_id};
-    shard_ask(c->env->conf.io, node_home(c->env->conf.node, client_id), act_discard, &a);
+    shard_ask(c->env->conf.io, session_worker(c->env->conf.io, c->env->conf.node, client_id), act_discard,
+              &a);
     return a.result;
 }
 
@@ -311,7 +312,7 @@ static void kick(struct api_call *c)
 static void disconnect(struct api_call *c)
 {
     struct act a = {.client_id = api_param_bytes(c, 0)};
-    shard_ask(c->env->conf.io, node_home(c->env->conf.node, a.client_id), act_kick, &a);
+    shard_ask(c->env->conf.io, session_worker(c->env->conf.io, c->env->conf.node, a.client_id), act_kick, &a);
     if (a.result == ACT_OK)
         api_reply(c, 204, NULL);
     else

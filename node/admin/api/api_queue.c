@@ -36,7 +36,8 @@ static void list(struct api_call *c)
     struct queue_call x = {.client_id = api_param_bytes(c, 0)};
     const struct inspect_queued *m;
     size_t at = 0;
-    shard_ask(c->env->conf.io, node_home(c->env->conf.node, x.client_id), queue_call, &x);
+    shard_ask(c->env->conf.io, session_worker(c->env->conf.io, c->env->conf.node, x.client_id), queue_call,
+              &x);
     if (x.result == INSPECT_NONE) {
         api_fail(c, 404, "CLIENTID_NOT_FOUND", "There is no client of this id.");
         return;

@@ -169,7 +169,8 @@ static bool session_subs_step(struct api_call *c)
     const struct inspect_sub *s;
     size_t at = 0;
     x->buf.n = 0;
-    shard_ask(c->env->conf.io, node_home(c->env->conf.node, x->client_id), session_subs_call, x);
+    shard_ask(c->env->conf.io, session_worker(c->env->conf.io, c->env->conf.node, x->client_id),
+              session_subs_call, x);
     if (x->result == INSPECT_NONE) {
         not_found(c);
         return false;
@@ -210,7 +211,8 @@ static enum act_result subscribe_one(struct api_call *c, const json_t *item, str
     a->item.no_local = json_int(item, "nl", 0) == 1;
     a->item.retain_as_published = json_int(item, "rap", 0) == 1;
     a->item.retain_handling = (uint8_t)json_int(item, "rh", 0);
-    shard_ask(c->env->conf.io, node_home(c->env->conf.node, a->client_id), act_subscribe, a);
+    shard_ask(c->env->conf.io, session_worker(c->env->conf.io, c->env->conf.node, a->client_id),
+              act_subscribe, a);
     return a->result;
 }
 
@@ -270,7 +272,8 @@ static void subscribe_bulk(struct api_call *c)
 static void unsubscribe_one(struct api_call *c, const json_t *item, struct act *a)
 {
     *a = (struct act){.client_id = api_param_bytes(c, 0), .item = {.filter = json_bytes(item, "topic")}};
-    shard_ask(c->env->conf.io, node_home(c->env->conf.node, a->client_id), act_unsubscribe, a);
+    shard_ask(c->env->conf.io, session_worker(c->env->conf.io, c->env->conf.node, a->client_id),
+              act_unsubscribe, a);
     if (a->result == ACT_NOT_FOUND && a->code == RC_NO_SUBSCRIPTION_EXISTED) {
         a->result = ACT_OK;
         c->cause = ERR_NOTFOUND;

@@ -29,7 +29,7 @@ const struct inspect_session *subject_session_ask(const struct api_call *c, stru
                                                   struct inspect_buf *buf)
 {
     size_t at = 0;
-    shard_ask(c->env->conf.io, node_home(c->env->conf.node, client_id), session_call,
+    shard_ask(c->env->conf.io, session_worker(c->env->conf.io, c->env->conf.node, client_id), session_call,
               &(struct session_call){client_id, buf});
     return inspect_next(buf, &at);
 }

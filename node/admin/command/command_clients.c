@@ -7,9 +7,9 @@
 
 /* `clients` shows what its connection has to do with, `sessions` what is kept. Both name every session. */
 
-static uint32_t home_of(const struct call *c, const char *client_id)
+static uint32_t worker_of(const struct call *c, const char *client_id)
 {
-    return node_home(c->env->conf.node, bytes_str(client_id));
+    return session_worker(c->env->conf.io, c->env->conf.node, bytes_str(client_id));
 }
 
 /* ---- lines ---------------------------------------------------------------------------------------- */
@@ -146,7 +146,7 @@ static const struct inspect_session *session_ask(struct call *c)
 {
     struct show_call x = {.client_id = bytes_str(c->args[0]), .buf = &c->listing.buf};
     size_t at = 0;
-    shard_ask(c->env->conf.io, home_of(c, c->args[0]), show_call, &x);
+    shard_ask(c->env->conf.io, worker_of(c, c->args[0]), show_call, &x);
     const struct inspect_session *s = inspect_next(&c->listing.buf, &at);
     if (!s)
         call_not_found(c);

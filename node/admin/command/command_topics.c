@@ -193,7 +193,7 @@ static void session_subs_call(struct shard *sh, void *arg)
 static bool session_subs_produce(struct call *c)
 {
     struct piece x = {.word = bytes_str(c->args[0])};
-    piece_ask(c, &x, node_home(c->env->conf.node, x.word), session_subs_call, put_sub);
+    piece_ask(c, &x, session_worker(c->env->conf.io, c->env->conf.node, x.word), session_subs_call, put_sub);
     if (x.result == INSPECT_NONE && c->listing.place == 0)
         call_not_found(c);
     return x.result == INSPECT_MORE;

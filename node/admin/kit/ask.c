@@ -3,6 +3,7 @@
 
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
+#include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "node/mail/latch.h"
 
@@ -85,6 +86,26 @@ enum reason shard_ask_stored(struct io *io, uint32_t worker, void (*fn)(struct s
                              void *arg)
 {
     return ask(io, worker, ask_run_stored, &(struct ask){.fn = fn, .arg = arg});
+}
+
+struct session_search {
+    struct bytes client_id;
+    bool is_found;
+};
+
+static void local_session_search(struct shard *sh, void *arg)
+{
+    struct session_search *search = arg;
+    search->is_found = session_find(sh, search->client_id) != NULL;
+}
+
+uint32_t session_worker(struct io *io, const struct node *node, struct bytes client_id)
+{
+    const uint32_t home = node_home(node, client_id), of_partition = node_partition_shard(node, client_id);
+    struct session_search search = {.client_id = client_id};
+    if (home != of_partition)
+        shard_ask(io, home, local_session_search, &search);
+    return search.is_found ? home : of_partition;
 }
 
 struct queue_visit {

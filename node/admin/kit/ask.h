@@ -13,6 +13,9 @@ void shard_ask(struct io *io, uint32_t worker, void (*fn)(struct shard *sh, void
 /* The same, and returns when what fn has changed is stored: RC_SUCCESS, or why it is not. */
 enum reason shard_ask_stored(struct io *io, uint32_t worker, void (*fn)(struct shard *sh, void *arg),
                              void *arg);
+/* The worker to ask about a client's session: the one with its local session, or else that of its partition.
+ */
+uint32_t session_worker(struct io *io, const struct node *node, struct bytes client_id);
 /* Runs bridge_queues_each() on each shard that has a bridge's session, and waits for it. */
 void bridge_queues_ask(struct io *io, const struct node *node,
                        void (*fn)(void *ctx, const struct bridge_queue_info *info), void *ctx);

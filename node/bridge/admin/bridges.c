@@ -169,11 +169,11 @@ static void queue_measure(struct shard *sh, void *arg)
     sem_post(&q->is_answered);
 }
 
-uint32_t bridges_queue_length(struct io *io, uint32_t worker, const char *client_id)
+uint32_t bridges_queue_length(struct io *io, const struct node *node, const char *client_id)
 {
     struct queue_question q = {.client_id = client_id};
     sem_init(&q.is_answered, 0, 0);
-    io_call(io, worker, queue_measure, &q);
+    io_call(io, session_worker(io, node, bytes_str(client_id)), queue_measure, &q);
     while (sem_wait(&q.is_answered) != 0)
         ;
     sem_destroy(&q.is_answered);
@@ -184,5 +184,5 @@ uint32_t bridges_queued_here(const struct admin_env *env, const char *name)
 {
     char id[sizeof BRIDGE_ID_PREFIX + BRIDGE_NAME_MAX];
     snprintf(id, sizeof id, BRIDGE_ID_PREFIX "%s", name);
-    return bridges_queue_length(env->conf.io, node_home(env->conf.node, bytes_str(id)), id);
+    return bridges_queue_length(env->conf.io, env->conf.node, id);
 }

@@ -9,6 +9,7 @@
 
 struct admin_env;
 struct io;
+struct node;
 struct text;
 
 extern const struct alarm_help bridge_alarms[];
@@ -19,8 +20,8 @@ void bridges_orphans_check(struct admin_env *env, uint64_t wall_ms);
 /* Returns why the bridge with this client id passes no messages on, or JSON's null. */
 json_t *bridges_why_part(const struct bridge_manager *m, struct bytes client_id);
 void bridges_metrics_put(struct text *out, struct admin_env *env);
-/* Returns how many messages a session has, after waiting for the worker that is its home. */
-uint32_t bridges_queue_length(struct io *io, uint32_t worker, const char *client_id);
+/* Returns how many messages a session has, after waiting for the worker that has it. */
+uint32_t bridges_queue_length(struct io *io, const struct node *node, const char *client_id);
 /* The same for the session of a bridge, on the admin thread. */
 uint32_t bridges_queued_here(const struct admin_env *env, const char *name);
 

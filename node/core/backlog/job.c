@@ -179,7 +179,7 @@ static bool job_load(struct node *n, struct cursor value)
         return false;
     const struct group_name name = {pick.group, pick.filter};
     uint8_t *id = mem_alloc(backlog_id_size(name));
-    struct shard *sh = n->shards[node_home(n, backlog_id_put(id, name))];
+    struct shard *sh = n->shards[node_partition_shard(n, backlog_id_put(id, name))];
     struct publication p = publication_of_msg(msg, sh->wall_ms);
     p.hold = p.handoff = 1;
     const bool was_kept = pick.kind == PICK_MEMBER && sh->partitions;

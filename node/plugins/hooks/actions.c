@@ -51,7 +51,21 @@ static struct session *client_find(struct shard *sh, struct bytes id)
     return proxy ? proxy : session_find_any(sh, id);
 }
 
-void plugin_publish(struct shard *sh, void *arg)
+/* All shards get an action for a client, and one runs it: the client's home, or the shard of its partition if
+ * the home does not know the client. */
+static void client_action_run(struct shard *sh, struct plugin_publication *pub,
+                              void (*fn)(struct shard *sh, void *pub))
+{
+    const uint32_t of_partition = node_partition_shard(sh->node, pub->client);
+    if (node_home(sh->node, pub->client) != sh->number)
+        free(pub);
+    else if (of_partition == sh->number || client_find(sh, pub->client))
+        fn(sh, pub);
+    else
+        mail_push(sh, of_partition, &(struct mail){.kind = MAIL_CALL, .u.fn = fn, .drop = free, .arg = pub});
+}
+
+static void publish_here(struct shard *sh, void *arg)
 {
     char topic[LOG_ESCAPED_MAX];
     struct plugin_publication *pub = arg;
@@ -74,6 +88,15 @@ void plugin_publish(struct shard *sh, void *arg)
     free(pub);
 }
 
+void plugin_publish(struct shard *sh, void *arg)
+{
+    struct plugin_publication *pub = arg;
+    if (pub->client.n)
+        client_action_run(sh, pub, publish_here);
+    else
+        publish_here(sh, pub);
+}
+
 /* Validates a will like the will of a CONNECT, and applies the mountpoint. Returns an error text, or NULL. */
 static const char *will_validate(struct shard *sh, const struct session *s, struct message_in *m)
 {
@@ -88,7 +111,7 @@ static const char *will_validate(struct shard *sh, const struct session *s, stru
     return error ? error : "It cannot be published";
 }
 
-void plugin_will_set(struct shard *sh, void *arg)
+static void will_set_here(struct shard *sh, void *arg)
 {
     char topic[LOG_ESCAPED_MAX];
     struct plugin_publication *pub = arg;
@@ -109,6 +132,11 @@ void plugin_will_set(struct shard *sh, void *arg)
     }
     free(props);
     free(pub);
+}
+
+void plugin_will_set(struct shard *sh, void *pub)
+{
+    client_action_run(sh, pub, will_set_here);
 }
 
 struct plugin_kick *plugin_kick_new(struct bytes name, bool is_username, bool has_will)

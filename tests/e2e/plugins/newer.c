@@ -54,6 +54,8 @@ static int on_message(int event, void *data, void *userdata)
         snprintf(text, sizeof text, "%d", rc);
         mosquitto_plugin_publish_copy("said/will", (int)strlen(text), text, 0, false, NULL);
     }
+    if (strncmp(m->topic, "tell/", 5) == 0)
+        mosquitto_broker_publish_copy(m->topic + 5, "told", (int)m->payloadlen, m->payload, 1, false, NULL);
     if (strcmp(m->topic, "hash") == 0) {
         snprintf(text, sizeof text, "%08x", mosquitto_client_id_hashv(m->client));
         mosquitto_plugin_publish("said/hash", (int)strlen(text), text, 0, false, NULL);

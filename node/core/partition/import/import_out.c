@@ -43,9 +43,10 @@ struct import_set {
 
 struct importer {
     uint32_t deletions; /* that are not committed */
+    uint64_t is_local;  /* the outage's bits, for the other shards; atomic */
     struct ptrtab by_id;
     struct endpoints pieces;
-    struct import_set *sets[PARTITIONS_MAX]; /* of this shard's partitions */
+    struct import_set *sets[PARTITIONS_MAX]; /* of the partitions with client ids at this shard */
 };
 
 static struct import *import_at(struct list *l)
@@ -285,16 +286,31 @@ static void sessions_find(struct shard *sh)
     sh->partitions->has_local_sessions = false;
 }
 
-/* Whether no shard of this node has a session left. No partition may open before that: what its clients
- * publish would miss these sessions while this node is down. */
-static bool is_node_done(struct shard *sh)
+/* Tells the other shards whether this one has sessions to import, and then for which partitions it may get
+ * more. */
+static void state_publish(struct shard *sh)
 {
     uint64_t *all = &sh->node->peers.shards_importing;
     const uint64_t bit = 1ull << sh->number;
-    const struct importer *own = sh->partitions->importer;
+    struct importer *own = sh->partitions->importer;
     if (sh->partitions->has_local_sessions || own->by_id.n || own->deletions)
-        return !__atomic_or_fetch(all, bit, __ATOMIC_ACQ_REL);
-    return !__atomic_and_fetch(all, ~bit, __ATOMIC_ACQ_REL);
+        __atomic_or_fetch(all, bit, __ATOMIC_ACQ_REL);
+    else
+        __atomic_and_fetch(all, ~bit, __ATOMIC_ACQ_REL);
+    __atomic_store_n(&own->is_local, sh->partitions->outage.is_local, __ATOMIC_RELEASE);
+}
+
+/* Whether no shard of this node has a session left. No partition may open before that: what its clients
+ * publish would miss these sessions while this node is down. No shard may still make sessions for the
+ * partition either, or the leader could delete the marks of their imports. */
+static bool is_node_done(struct shard *sh, uint32_t partition)
+{
+    const struct node *n = sh->node;
+    state_publish(sh);
+    for (uint32_t i = 0; i < n->conf.shards; i++)
+        if (__atomic_load_n(&n->shards[i]->partitions->importer->is_local, __ATOMIC_ACQUIRE) >> partition & 1)
+            return false;
+    return !__atomic_load_n(&n->peers.shards_importing, __ATOMIC_ACQUIRE);
 }
 
 static void set_pump(struct shard *sh, uint32_t partition)
@@ -311,7 +327,7 @@ static void set_pump(struct shard *sh, uint32_t partition)
         import_step(sh, import_at(set->ready.next), peer);
     if (list_is_empty(&set->flushing) && !list_is_empty(&set->unflushed))
         flush_begin(sh, partition);
-    if (set->has_told_done || !is_node_done(sh))
+    if (set->has_told_done || !is_node_done(sh, partition))
         return;
     set->has_told_done = true;
     const struct endpoint leader = {.id = 1, .peer = (uint8_t)peer, .to = (uint8_t)partition};
@@ -320,6 +336,7 @@ static void set_pump(struct shard *sh, uint32_t partition)
 
 void importer_tick(struct shard *sh)
 {
+    state_publish(sh);
     for (uint32_t i = 0; i < PARTITIONS_MAX; i++) {
         struct import_set *set = set_of(sh, i);
         if (!set)
@@ -381,9 +398,11 @@ void importer_init(struct shard *sh)
     sh->partitions->has_local_sessions = true;
     ptrtab_init(&all->by_id, offsetof(struct import, hash), NULL);
     endpoints_init(&all->pieces);
-    for (uint32_t i = sh->number; i < sh->node->conf.partitions.count; i += sh->node->conf.shards) {
+    sh->node->peers.shards_importing |= 1ull << sh->number;
+    for (uint32_t i = 0; i < sh->node->conf.partitions.count; i++) {
+        if (!node_has_homes_at(sh->node, i, sh->number))
+            continue;
         struct import_set *set = all->sets[i] = mem_zalloc(sizeof *set);
-        sh->node->peers.shards_importing |= 1ull << sh->number;
         list_init(&set->ready);
         list_init(&set->paused);
         list_init(&set->unflushed);
