@@ -6,7 +6,10 @@
 
 #include <stdlib.h>
 
-enum { SLOTS_MIN = 16 };
+enum {
+    SLOTS_MIN = 16,
+    COPY_SLOTS = 32, /* at each change, so a table fills by another 1/32 at most while it is being replaced */
+};
 
 static struct ptrslots *slots_new(uint32_t n, uint32_t hash_at)
 {
@@ -23,60 +26,77 @@ static void at_once(void (*fn)(void *p), void *p)
 
 void ptrtab_init(struct ptrtab *t, uint32_t hash_at, void (*defer)(void (*fn)(void *p), void *p))
 {
-    t->slots = slots_new(SLOTS_MIN, hash_at);
-    t->n = 0;
-    t->defer = defer ? defer : at_once;
+    *t = (struct ptrtab){.slots = slots_new(SLOTS_MIN, hash_at), .defer = defer ? defer : at_once};
 }
 
 void ptrtab_fini(struct ptrtab *t)
 {
     free(t->slots);
-    t->slots = NULL;
+    free(t->replacement);
+    t->slots = t->replacement = NULL;
 }
 
-static void slots_put(struct ptrslots *s, void *p)
+static uint32_t slots_put(struct ptrslots *s, void *p)
 {
     uint32_t at = ptrslots_hash(s, p) & s->mask;
     while (s->v[at])
         at = (at + 1) & s->mask;
     __atomic_store_n(&s->v[at], p, __ATOMIC_RELEASE);
     s->used++;
+    return at;
 }
 
-static void table_resize(struct ptrtab *t)
+static uint32_t slots_del(struct ptrslots *s, const void *p)
 {
-    uint32_t n = SLOTS_MIN;
-    while (n < 2 * (t->n + 1))
-        n *= 2;
-    struct ptrslots *old = t->slots;
-    struct ptrslots *s = slots_new(n, old->hash_at);
-    for (uint32_t i = 0; i <= old->mask; i++) {
-        if (old->v[i] && old->v[i] != PTRTAB_GONE)
-            slots_put(s, old->v[i]);
-    }
-    __atomic_store_n(&t->slots, s, __ATOMIC_RELEASE);
-    t->defer(free, old);
-}
-
-/* Deleted slots are filled again only when the table is rebuilt, which keeps the readers' probes simple. */
-void ptrtab_add(struct ptrtab *t, void *p)
-{
-    if ((t->slots->used + 1) * 4ull > (t->slots->mask + 1ull) * 3)
-        table_resize(t);
-    slots_put(t->slots, p);
-    t->n++;
-}
-
-void ptrtab_del(struct ptrtab *t, const void *p)
-{
-    struct ptrslots *s = t->slots;
     uint32_t at = ptrslots_hash(s, p) & s->mask;
     while (s->v[at] != p) {
         CHECK(s->v[at] != NULL);
         at = (at + 1) & s->mask;
     }
     __atomic_store_n(&s->v[at], PTRTAB_GONE, __ATOMIC_RELEASE);
+    return at;
+}
+
+static void resize_step(struct ptrtab *t)
+{
+    struct ptrslots *old = t->slots;
+    if (!t->replacement) {
+        uint32_t n = SLOTS_MIN;
+        while (n < 2 * (t->n + 1))
+            n *= 2;
+        t->replacement = slots_new(n, old->hash_at);
+    }
+    for (const uint32_t end = t->copied + COPY_SLOTS; t->copied < end && t->copied <= old->mask;
+         t->copied++) {
+        void *p = old->v[t->copied];
+        __builtin_prefetch((void *)((uintptr_t)old->v[(t->copied + COPY_SLOTS) & old->mask] + old->hash_at));
+        if (p && p != PTRTAB_GONE)
+            slots_put(t->replacement, p);
+    }
+    if (t->copied <= old->mask)
+        return;
+    __atomic_store_n(&t->slots, t->replacement, __ATOMIC_RELEASE);
+    t->replacement = NULL;
+    t->copied = 0;
+    t->defer(free, old);
+}
+
+/* Deleted slots are filled again only when the table is rebuilt, which keeps the readers' probes simple. */
+void ptrtab_add(struct ptrtab *t, void *p)
+{
+    if (t->replacement || (t->slots->used + 1) * 4ull > (t->slots->mask + 1ull) * 3)
+        resize_step(t);
+    if (slots_put(t->slots, p) < t->copied)
+        slots_put(t->replacement, p);
+    t->n++;
+}
+
+void ptrtab_del(struct ptrtab *t, const void *p)
+{
+    const uint64_t size = t->slots->mask + 1ull;
+    if (slots_del(t->slots, p) < t->copied)
+        slots_del(t->replacement, p);
     t->n--;
-    if (s->mask + 1 > SLOTS_MIN && t->n * 8ull < s->mask + 1ull)
-        table_resize(t);
+    if (t->replacement || (size > SLOTS_MIN && t->n * 8ull < size))
+        resize_step(t);
 }

@@ -5,7 +5,10 @@
 /* An open-addressing hash table of pointers, with the 32-bit hash kept beside each so that a probe seldom
  * follows a pointer to a wrong element. One writer; readers may probe concurrently without locks: slots are
  * published with release stores, and a grown table replaces the old one, which is freed by defer(). The
- * keys are the elements' own business: callers walk candidates with the same hash and compare. */
+ * keys are the elements' own business: callers walk candidates with the same hash and compare.
+ *
+ * No call takes long, whatever the size: each change copies a few slots into the replacement, and readers use
+ * the old table until the replacement is complete. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,6 +25,8 @@ struct ptrslots {
 struct ptrtab {
     struct ptrslots *slots; /* atomic */
     uint32_t n;
+    uint32_t copied;              /* the slots below this index are in the replacement too */
+    struct ptrslots *replacement; /* NULL: none is being built */
     void (*defer)(void (*fn)(void *p), void *p);
 };
 

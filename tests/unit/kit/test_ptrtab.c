@@ -156,6 +156,28 @@ static void an_old_table_stays_readable(void **state)
         free(old_tables[--old_tables_n]);
 }
 
+static void a_table_is_replaced_over_many_changes(void **state)
+{
+    (void)state;
+    static struct element v[ELEMENTS];
+    struct ptrtab t;
+    uint32_t n = 0, deleted = 0;
+    ptrtab_init(&t, offsetof(struct element, hash), NULL);
+    for (uint32_t i = 0; i < ELEMENTS; i++)
+        v[i] = (struct element){.key = i, .hash = i * 2654435761u};
+    for (; n < ELEMENTS / 2 || !t.replacement; v[n++].is_in = true)
+        ptrtab_add(&t, &v[n]);
+    while (t.replacement) {
+        ptrtab_add(&t, &v[n]);
+        v[n++].is_in = true;
+        ptrtab_del(&t, &v[deleted]);
+        v[deleted++].is_in = false;
+        check_all(&t, v);
+    }
+    assert_true(deleted > 20);
+    ptrtab_fini(&t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -163,6 +185,7 @@ int main(void)
         cmocka_unit_test(finds_among_equal_hashes),
         cmocka_unit_test(deleted_slots_are_cleared),
         cmocka_unit_test(an_old_table_stays_readable),
+        cmocka_unit_test(a_table_is_replaced_over_many_changes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
