@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/backup/piece.h"
 
+#include "node/core/partition/broadcast.h"
 #include "node/damage/damage.h"
 #include "node/admin/env.h"
 #include "node/admin/kit/ask.h"
@@ -205,7 +206,7 @@ static void on_committed(struct shard *sh, void *arg, enum reason code)
 }
 
 /* A leader that has been deposed unawares lacks what its successor has acknowledged, and can commit nothing.
- * So each leadership commits once before it is read. */
+ * So each leadership commits once before it is read, and after its broadcasts have reached their queues. */
 static enum piece_result lead_confirm(struct serving *s, struct partition *p)
 {
     struct piece_cursor *c = &s->request.cursor;
@@ -213,9 +214,12 @@ static enum piece_result lead_confirm(struct serving *s, struct partition *p)
         return say(s, PIECE_WAIT, "it has no leader");
     if (c->group_id && c->group_id != p->lead.group_id)
         return say(s, PIECE_FAILED, "it was recovered by force meanwhile");
-    if (c->epoch != p->lead.epoch) {
-        *c = (struct piece_cursor){p->lead.group_id, p->lead.epoch, p->batches_sealed + 1,
-                                   p->shard->now_ms, c->at,         c->blobs};
+    if (c->epoch != p->lead.epoch)
+        *c = (struct piece_cursor){p->lead.group_id, p->lead.epoch, 0, p->shard->now_ms, c->at, c->blobs};
+    if (!c->batch) {
+        if (broadcasts_have_older(p, c->bound))
+            return drain_answer(s, true);
+        c->batch = p->batches_sealed + 1;
         persist_wait(&p->persist, pending_new_call(on_committed, NULL, NULL));
         p->must_commit = true;
     }

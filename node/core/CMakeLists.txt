@@ -74,6 +74,8 @@ covey_library(NAME node_core SOURCES
   pace.c
   partition/acl_digests.c
   partition/announce.c
+  partition/route_sync.c
+  partition/broadcast.c
   partition/clock.c
   partition/dispatch.c
   partition/handover.c

@@ -7,7 +7,6 @@
 #include "node/core/roam/forward.h"
 #include "node/core/roam/handoff.h"
 #include "node/core/note.h"
-#include "node/core/partition/stream/outbox.h"
 #include "node/core/publish_out.h"
 #include "node/core/refusals.h"
 #include "node/core/retain/retained.h"
@@ -411,16 +410,9 @@ static inline void deliver_here(struct shard *sh, struct publication *p, const s
     deliver_at_once(sh, p, match);
 }
 
-void deliver_to_partition(struct partition *to, struct publication *p, const struct pick *pick)
+void deliver_plain(struct shard *sh, struct publication *p, const struct match *match)
 {
-    enum topic_verdict verdict;
-    const struct match *match = subs_match(&to->subs, p->m.topic, &verdict);
-    const uint32_t before = p->receivers;
-    if (pick->group.n)
-        share_arrive(to->shard, to, p, match, pick);
-    else if (match)
-        deliver_at_once(to->shard, p, match);
-    to->queued_bytes += p->m.qos ? (p->receivers - before) * (sizeof(struct msg) + p->m.payload.n) : 0;
+    deliver_at_once(sh, p, match);
 }
 
 void deliver_local(struct shard *sh, struct publication *p, const struct match *match)

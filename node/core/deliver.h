@@ -30,9 +30,8 @@ void deliver_to(struct shard *sh, struct publication *p, struct session *s, unsi
 void deliver_kept(struct shard *sh, struct publication *p, struct session *s, const struct publish_how *how);
 /* Only to the plain subscribers of this shard; to very many of them by and by (wave.h). */
 void deliver_local(struct shard *sh, struct publication *p, const struct match *match);
-/* To the sessions of a partition that this shard leads, all at once: its plain subscribers, or the member
- * that the pick names. */
-void deliver_to_partition(struct partition *to, struct publication *p, const struct pick *pick);
+/* To all plain subscribers in the lists of the match, at once. */
+void deliver_plain(struct shard *sh, struct publication *p, const struct match *match);
 /* To the plain subscribers among the local sessions of all shards of this node. */
 void deliver_on_node(struct shard *sh, struct publication *p, const struct match *match);
 /* To one session, one copy for all its plain subscriptions that match. Answers how many it has. */

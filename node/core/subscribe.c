@@ -4,6 +4,7 @@
 #include "node/core/backlog/member.h"
 #include "node/core/conn.h"
 #include "node/core/exclusive.h"
+#include "node/core/partition/broadcast.h"
 #include "node/core/partition/tunnel/state.h"
 #include "node/core/retain/retained.h"
 #include "node/core/session/persist.h"
@@ -99,6 +100,7 @@ enum reason session_subscribe(struct session *s, struct subscribe_item *item, ui
         code = filter_judge(s, item->filter, &f, text);
     if (code != RC_SUCCESS)
         return code;
+    broadcasts_catch_up(s);
     struct subscription *sub = session_sub_of(s, &f);
     bool existed = sub != NULL;
     if (!existed) {
@@ -130,6 +132,7 @@ enum reason session_subscribe(struct session *s, struct subscribe_item *item, ui
 
 void subscription_end(struct session *s, struct subscription *sub)
 {
+    broadcasts_catch_up(s);
     if (s->conn)
         replay_del(s->conn, sub);
     if (session_is_persistent(s))

@@ -170,7 +170,7 @@ void limits_sessions_sweep(struct shard *sh)
     n = n < SWEEP_SLOTS_MIN ? SWEEP_SLOTS_MIN : n > SWEEP_SLOTS_MAX ? SWEEP_SLOTS_MAX : n;
     for (uint32_t i = 0; i < n && i <= slots->mask; i++) {
         struct session *s = slots->v[ls->sessions_at++ & slots->mask];
-        if (s && s != PTRTAB_GONE) {
+        if (s && s != PTRTAB_GONE && !session_is_inactive(s)) {
             usage_get(s);
             if (limits_has(sh, queue_gauge_of(s)))
                 queue_expire(s); /* that makes room for the payer's other queues */

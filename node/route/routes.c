@@ -264,6 +264,7 @@ struct route *routes_add(struct routes *t, struct bytes filter, struct bytes gro
     __atomic_or_fetch(&r->shards, 1ull << shard, __ATOMIC_RELEASE);
     if (is_first) { /* peers may have kept the route in the table; they do not know of ours */
         announced_reset(r);
+        t->own_digest += route_digest(r);
         route_change_put(t, r, ROUTE_CHANGE_ADD);
     }
     routes_version_bump(t, plain);
@@ -353,10 +354,12 @@ void routes_del(struct routes *t, struct route *r, uint32_t shard)
     bool was_kept = f && f->kept;
     if (f)
         f->kept &= ~(1ull << shard);
-    if (__atomic_and_fetch(&r->shards, ~(1ull << shard), __ATOMIC_RELEASE) == 0)
+    if (__atomic_and_fetch(&r->shards, ~(1ull << shard), __ATOMIC_RELEASE) == 0) {
+        t->own_digest -= route_digest(r);
         route_change_put(t, r, ROUTE_CHANGE_DEL);
-    else if (was_kept && !f->kept)
+    } else if (was_kept && !f->kept) {
         route_change_put(t, r, ROUTE_CHANGE_ONLINE);
+    }
     routes_release(t, r);
 }
 

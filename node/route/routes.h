@@ -144,13 +144,26 @@ struct route_change {
     bool is_awaited; /* SUBACKs may wait for it: routes_announced_set() is due */
     uint32_t online; /* as it is now */
 };
-/* The routes of a replicated partition; both take the lock. To replace its set, pass each route of the new
- * one with is_replacing, and then sweep out the others. Meanwhile both sets count. */
+/* The routes of a replicated partition, for one thread; the first two take the lock. To replace the set,
+ * confirm each route of the new one, and then sweep out the others. Meanwhile both sets count. An added route
+ * is confirmed if its id is not below confirm_from. */
 void routes_partition_change(struct routes *t, uint32_t partition, const struct route_change *c,
-                             bool is_replacing);
-void routes_partition_sweep(struct routes *t, uint32_t partition);
+                             uint32_t confirm_from);
+/* Resets the confirmations from id *at on, at the cost of about `work` changes. True: that was the last id.
+ */
+enum routes_unconfirmed { UNCONFIRMED_STAY, UNCONFIRMED_GO };
+bool routes_partition_sweep(struct routes *t, uint32_t partition, uint32_t *at, uint32_t work,
+                            enum routes_unconfirmed unconfirmed);
+/* A hash of a set of routes that is the same on all nodes, and 0 for the empty set: of a partition's routes,
+ * and of those with subscribers in the table's own shards. */
+uint64_t routes_partition_digest(const struct routes *t, uint32_t partition);
+uint64_t routes_own_digest(const struct routes *t);
 
+/* The journal begins with the routes that the table has. */
 void routes_journal_enable(struct routes *t);
+/* For a table of one thread: the journal gets only the changes between these calls. */
+void routes_journal_start(struct routes *t);
+void routes_journal_stop(struct routes *t);
 bool routes_journal_pending(const struct routes *t); /* any thread */
 /* Empties it: fn gets each change in order. One thread, without the lock. */
 void routes_journal_each(struct routes *t, void (*fn)(void *ctx, const struct route_change *c), void *ctx);
@@ -162,6 +175,9 @@ void routes_online_changed(struct routes *t, struct route *r);
  * the lock meanwhile. True: that was the last. */
 bool routes_page(struct routes *t, uint32_t *at, uint32_t max,
                  void (*fn)(void *ctx, const struct route *r, uint32_t online), void *ctx);
+/* For a table of one thread: calls fn for each shared route. False: it has stopped after `max` of them. */
+bool routes_shared_each(struct routes *t, uint32_t max,
+                        void (*fn)(void *ctx, const struct route *r, uint32_t online), void *ctx);
 
 /* ---- look-ups ------------------------------------------------------------------------------------- */
 

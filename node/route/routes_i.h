@@ -51,6 +51,7 @@ struct routes {
         size_t last_at;
     } journal;
     uint32_t persistent[ROUTE_SLOTS]; /* the routes of each slot that a persistent session has */
+    uint64_t own_digest, partition_digests[ROUTE_SLOTS];
     uint64_t wild_version;
     uint32_t exact_versions[EXACT_VERSIONS];
 };
@@ -65,6 +66,12 @@ static inline uint64_t version_of(const struct routes *t, uint64_t topic_hash)
     uint64_t wild = __atomic_load_n(&t->wild_version, __ATOMIC_ACQUIRE);
     uint32_t exact = __atomic_load_n(&t->exact_versions[topic_hash % EXACT_VERSIONS], __ATOMIC_ACQUIRE);
     return wild << 32 ^ exact;
+}
+
+/* The digest of a set is the sum of these. */
+static inline uint64_t route_digest(const struct route *r)
+{
+    return hash_bytes(r->text, (size_t)r->filter_n + r->group_n, 0xd16e570000000000ull + r->group_n);
 }
 
 /* ---- routes.c ------------------------------------------------------------------------------------- */

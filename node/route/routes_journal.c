@@ -53,6 +53,16 @@ void routes_journal_enable(struct routes *t)
     routes_unlock(t);
 }
 
+void routes_journal_start(struct routes *t)
+{
+    t->journal.is_on = true;
+}
+
+void routes_journal_stop(struct routes *t)
+{
+    t->journal.is_on = false;
+}
+
 void routes_online_changed(struct routes *t, struct route *r)
 {
     if (!t->journal.is_on)
@@ -137,4 +147,23 @@ bool routes_page(struct routes *t, uint32_t *at, uint32_t max,
     bool is_over = *at == routes_id_max(t);
     routes_unlock(t);
     return is_over;
+}
+
+bool routes_shared_each(struct routes *t, uint32_t max,
+                        void (*fn)(void *ctx, const struct route *r, uint32_t online), void *ctx)
+{
+    const struct route *r;
+    for (uint32_t at = 0; (r = ptrtab_next(&t->shared, &at));) {
+        for (; r; r = routes_shared_next(t, r)) {
+            if (!max--)
+                return false;
+            fn(ctx, r, routes_online_here(t, r));
+        }
+    }
+    return true;
+}
+
+uint64_t routes_own_digest(const struct routes *t)
+{
+    return t->own_digest;
 }

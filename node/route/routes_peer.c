@@ -9,7 +9,7 @@
 /* Other nodes as destinations: each has its routes in a slot, a bit of route_far.peers. Replicated partitions
  * have a mask of their own. */
 
-enum { SWEEP_PIECE = 1024 };
+enum { IDS_A_CHANGE = 16 }; /* looking at so many routes costs about as much as changing one */
 
 uint32_t routes_online_here(const struct routes *t, const struct route *r)
 {
@@ -98,47 +98,65 @@ bool routes_sweep(struct routes *t, uint32_t slot, uint32_t *at, uint32_t max, e
 static void partition_out(struct routes *t, struct route *r, uint32_t partition)
 {
     __atomic_and_fetch(&route_far(r)->partitions, ~(1ull << partition), __ATOMIC_RELEASE);
+    route_far(r)->confirmed &= ~(1ull << partition);
+    t->partition_digests[partition] -= route_digest(r);
     if (route_is_shared(r))
         online_set(r, ROUTE_SLOTS + partition, 0);
     routes_release(t, r);
 }
 
 static void partition_in(struct routes *t, uint32_t partition, const struct route_change *c,
-                         bool is_replacing)
+                         uint32_t confirm_from)
 {
     const uint64_t bit = 1ull << partition;
     struct route *plain, *r = routes_get(t, c->filter, c->group, &plain);
-    route_far(r)->confirmed |= is_replacing ? bit : 0;
+    route_far(r)->confirmed |= (uint32_t)r->id >= confirm_from ? bit : 0;
     if (route_is_shared(r))
         online_set(r, ROUTE_SLOTS + partition, c->online);
-    if (!(__atomic_fetch_or(&route_far(r)->partitions, bit, __ATOMIC_RELEASE) & bit))
-        routes_version_bump(t, plain);
+    if (__atomic_fetch_or(&route_far(r)->partitions, bit, __ATOMIC_RELEASE) & bit)
+        return;
+    t->partition_digests[partition] += route_digest(r);
+    routes_version_bump(t, plain);
 }
 
 void routes_partition_change(struct routes *t, uint32_t partition, const struct route_change *c,
-                             bool is_replacing)
+                             uint32_t confirm_from)
 {
     routes_lock(t);
     struct route *gone = c->is_gone ? routes_find(t, c->filter, c->group) : NULL;
     if (!c->is_gone)
-        partition_in(t, partition, c, is_replacing);
+        partition_in(t, partition, c, confirm_from);
     else if (gone && route_partitions(gone) >> partition & 1)
         partition_out(t, gone, partition);
     routes_unlock(t);
 }
 
-void routes_partition_sweep(struct routes *t, uint32_t partition)
+/* Returns true if the route has left the partition's set. */
+static bool route_sweep(struct routes *t, struct route *r, uint32_t partition,
+                        enum routes_unconfirmed unconfirmed)
 {
     const uint64_t bit = 1ull << partition;
-    for (uint32_t id = 0; id < routes_id_max(t);) {
-        routes_lock(t);
-        for (uint32_t end = id + SWEEP_PIECE; id < end && id < routes_id_max(t); id++) {
-            struct route *r = t->by_id[id];
-            if (r && route_far(r)->confirmed & bit)
-                route_far(r)->confirmed &= ~bit;
-            else if (r && route_partitions(r) & bit)
-                partition_out(t, r, partition);
-        }
-        routes_unlock(t);
-    }
+    if (!r || !(route_partitions(r) & bit))
+        return false;
+    const bool goes = unconfirmed == UNCONFIRMED_GO && !(route_far(r)->confirmed & bit);
+    route_far(r)->confirmed &= ~bit;
+    if (goes)
+        partition_out(t, r, partition);
+    return goes;
+}
+
+bool routes_partition_sweep(struct routes *t, uint32_t partition, uint32_t *at, uint32_t work,
+                            enum routes_unconfirmed unconfirmed)
+{
+    routes_lock(t);
+    const uint32_t end = routes_id_max(t);
+    for (int64_t left = (int64_t)work * IDS_A_CHANGE; left > 0 && *at < end; ++*at)
+        left -= route_sweep(t, t->by_id[*at], partition, unconfirmed) ? IDS_A_CHANGE : 1;
+    routes_unlock(t);
+    return *at == end;
+}
+
+uint64_t routes_partition_digest(const struct routes *t, uint32_t partition)
+{
+    return t->partition_digests[partition];
 }

@@ -38,7 +38,7 @@ static inline void sub_pass_reset(struct subscription *sub)
 }
 
 /* Subscribers of one route on this shard. Of a shared route the first `online` ones are connected; of another
- * one they have been served with a message that the rest are still to get (node/core/session/wave.h). */
+ * one they have been served with a message that the rest are still to get (subs_walk.h). */
 struct sublist {
     union {
         struct subscription *one; /* n 1 */

@@ -144,8 +144,8 @@ static bool has_part(struct bytes text, struct bytes part)
 
 static bool is_wanted(const struct session *s, const struct inspect_want *want)
 {
-    if (s->is_backlog || (want->is_connected && !s->conn) || (want->is_offline && s->conn) ||
-        !has_part(session_id(s), want->like_id) ||
+    if (s->is_backlog || session_is_inactive(s) || (want->is_connected && !s->conn) ||
+        (want->is_offline && s->conn) || !has_part(session_id(s), want->like_id) ||
         (want->node.n && !bytes_eq(inspect_node_of(s), want->node)))
         return false;
     return !want->like_username.n || has_part(username_of(s), want->like_username);

@@ -17,6 +17,12 @@ CODEC routes_codec(struct codec *c, struct message_routes *m)
     body_rest(c, &m->routes);
 }
 
+CODEC routes_digest_codec(struct codec *c, struct message_routes_digest *m)
+{
+    body_u64(c, &m->digest);
+    routes_codec(c, &m->changes);
+}
+
 CODEC routes_ack_codec(struct codec *c, struct message_routes_ack *m)
 {
     code_partition(c, &m->partition);

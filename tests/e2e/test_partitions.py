@@ -2,6 +2,7 @@
 """Replicated sessions on real nodes, when nodes end."""
 import ctypes
 import hashlib
+import itertools
 import shutil
 import signal
 
@@ -161,6 +162,26 @@ class TestLargeBatches(PartitionCase):
         self.assertEqual(publisher.recv(wire.PUBACK, timeout=60).reason, 0)
         for name in names:
             self.assertEqual(self.stored(nodes[1], name).recv_publish("firmware", timeout=60).payload, payload)
+
+    def test_a_partition_of_several_slices_outlives_each_node(self) -> None:
+        """Each session has 4,096 filters that match the topic. Restarted nodes fetch these in pages."""
+        nodes = self.replicated()
+        names, topic = in_one_partition(3), "/".join("a" * 12)
+        for name in names:
+            client = self.stored(nodes[0], name)
+            client.subscribe(["/".join(levels) for levels in itertools.product("a+", repeat=12)], qos=1)
+            client.disconnect()
+        for n in range(3):
+            nodes[n].kill()
+            nodes.start([n])
+            nodes.await_state("safe")
+            publisher = self.stored(nodes[n], f"publisher{n}")
+            publisher.send(wire.publish(topic, b"%d" % n, 2, 1))
+            self.assertEqual(publisher.recv(wire.PUBREC, timeout=60).reason, 0)
+            publisher.disconnect()
+        for name in names:
+            client = self.stored(nodes[0], name)
+            self.assertCountEqual([client.recv_publish(topic, timeout=60).payload for _ in range(3)], [b"0", b"1", b"2"])
 
 
 class TestFullStores(PartitionCase):

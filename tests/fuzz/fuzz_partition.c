@@ -9,6 +9,7 @@
 #include "node/core/shard_i.h"
 #include "node/features/features.h"
 #include "proto/base/mem.h"
+#include "proto/rpc/version.h"
 #include "tests/store/mem.h"
 
 #include <sodium.h>
@@ -100,18 +101,24 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     static const struct replicator replicator = {NULL, on_submit, on_resign};
     static const struct settings settings = {
         .listener = "", .response_info = "", .queue_len_max = 8, .queue_bytes_max = 1 << 20};
-    struct peer_link link = {.peer = PEER, .state = PEER_LINK_UP, .member = 1, .generation = 1};
+    struct peer_link link = {.peer = PEER,
+                             .state = PEER_LINK_UP,
+                             .member = 1,
+                             .features = n % 2 ? RPC_FEATURE_SLICES : 0,
+                             .generation = 1};
     if (n > 1 << 16 || sodium_init() < 0)
         return 0;
-    const struct node_conf conf = {.name = "n",
-                                   .version = "0",
-                                   .shards = 1,
-                                   .seed = 7,
-                                   .is_clustered = true,
-                                   .store = store_new_mem(),
-                                   .settings = &settings,
-                                   .attach = features_attach,
-                                   .partitions = {.count = 1, .forward_ms = 1000, .replicator = &replicator}};
+    const struct node_conf conf = {
+        .name = "n",
+        .version = "0",
+        .shards = 1,
+        .seed = 7,
+        .is_clustered = true,
+        .store = store_new_mem(),
+        .settings = &settings,
+        .attach = features_attach,
+        .partitions = {
+            .count = 1, .forward_ms = 1000, .slice_size = (uint32_t)(n % 2), .replicator = &replicator}};
     struct node *node;
     CHECK(node_new(&node, &conf) == OK && node_load(node) == OK);
     leader = (__typeof__(leader)){.shard = node_shard(node, 0), .lead = {.group_id = 1}, .now_ms = 1000};

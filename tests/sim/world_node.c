@@ -94,6 +94,7 @@ static struct partition_conf partitions_of(const struct world_node *n)
                                    .gather_ms = n->world->timers.gather_ms,
                                    .piece_bytes = n->world->timers.piece_bytes,
                                    .outbox_memory_bytes = n->world->timers.outbox_memory_bytes,
+                                   .slice_size = n->world->timers.slice_size,
                                    .takeover_ms = 20000,
                                    .replicator = n->replicator};
 }

@@ -68,6 +68,8 @@ uint64_t world_leaks(const struct world *w)
                            &row) != OK ||
                  row.n <= 4 * w->timers.piece_bytes || row.n < at + pieces.value.n;
         }
+        n += store_walk_next(&(struct store_walk){
+            .reader = pieces.reader, .table = STORE_META, .prefix = bytes_str("broadcast/")});
         store_look_end(pieces.reader);
         store_close(rows);
     }

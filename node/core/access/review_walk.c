@@ -48,7 +48,7 @@ static bool has_reviewer(const struct shard *sh)
 /* The edge reviews a client whose session has a tunnel, or waits for one. */
 static bool is_reviewed_here(const struct session *s)
 {
-    if (!has_reviewer(s->shard))
+    if (!has_reviewer(s->shard) || session_is_inactive(s))
         return false;
     if (s->conn ? s->conn->is_tunnel : s->is_proxy || s->awaits_edge)
         return false;
@@ -133,7 +133,7 @@ static struct session *lane_next(struct shard *sh, enum review_lane_id id)
         s->ident->review_queues &= (uint8_t) ~(1u << id);
     }
     if (id == REVIEW_BANNED)
-        return s && s->conn ? s : NULL;
+        return s && s->conn && !session_is_inactive(s) ? s : NULL;
     if (!s || !is_reviewed_here(s))
         return NULL;
     if (id == REVIEW_LOCAL)

@@ -44,6 +44,17 @@ void groups_fini(struct shard *sh)
     sh->groups = NULL;
 }
 
+void groups_on_loaded(struct partition *p)
+{
+    list_each (l, &p->shard->groups->backlogs) {
+        struct group_backlog *b = container_of(l, struct group_backlog, link);
+        if (b->partition != p)
+            continue;
+        affinity_regroup(b);
+        backlog_wake(b);
+    }
+}
+
 void groups_drop(struct partition *p)
 {
     list_each_safe (l, &p->shard->groups->backlogs) {
@@ -61,7 +72,7 @@ void groups_on_break(struct shard *sh, uint32_t peer)
 
 static bool is_running(const struct group_backlog *b)
 {
-    return !b->partition || b->partition->failure == OK;
+    return !b->partition || (b->partition->failure == OK && partition_is_serving(b->partition));
 }
 
 void groups_tick(struct shard *sh)

@@ -18,5 +18,7 @@ void groups_end_turn(struct shard *sh);
 void groups_on_break(struct shard *sh, uint32_t peer);
 /* Frees the backlogs of a partition that closes. */
 void groups_drop(struct partition *p);
+/* The partition begins to serve, and its backlogs wait for their members from now on. */
+void groups_on_loaded(struct partition *p);
 
 #endif

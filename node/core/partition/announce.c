@@ -4,15 +4,23 @@
 #include <stdlib.h>
 
 #include "node/core/partition/clock.h"
-#include "node/core/partition/shared_filters.h"
-#include "node/core/partition/state.h"
+#include "node/core/partition/slices.h"
 #include "node/core/session/pending.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
 
-enum { PAUSE_MS_MAX = 3 * HANDOVER_NOTICE_MS };
+enum { ROUTE_PAGE_BYTES = 256 << 10, ROUTE_PAGES_A_SLICE = 4 };
 
-enum follower_state { WANTS_SNAPSHOT, SNAPSHOT_IS_SEALED, HAS_SNAPSHOT };
+/* What a node gets next. From HAS_DIGEST on, it gets the changes of each announcement. */
+enum follower_state {
+    WANTS_SNAPSHOT,
+    SNAPSHOT_IS_SEALED,
+    DIGEST_IS_SEALED,
+    HAS_DIGEST, /* it may fetch pages */
+    WANTS_END,
+    END_IS_SEALED,
+    HAS_SNAPSHOT,
+};
 
 struct route_barrier {
     struct list link;
@@ -23,8 +31,15 @@ struct route_barrier {
 
 void announcer_init(struct partition *p)
 {
-    p->announcer = (struct announcer){.wants_snapshot = true};
+    p->announcer = (struct announcer){.is_wanted = true};
     list_init(&p->announcer.barriers);
+}
+
+static void buffers_fini(struct announcer *a)
+{
+    buffer_fini(&a->changes);
+    buffer_fini(&a->snapshot);
+    buffer_fini(&a->with_digest);
 }
 
 void announcer_fini(struct partition *p)
@@ -34,8 +49,7 @@ void announcer_fini(struct partition *p)
         pending_drop(b->pending);
         free(b);
     }
-    buffer_fini(&p->announcer.changes);
-    buffer_fini(&p->announcer.snapshot);
+    buffers_fini(&p->announcer);
 }
 
 static bool is_linked(const struct partition *p, uint32_t peer)
@@ -92,7 +106,7 @@ void announcer_on_ack(struct partition *p, const struct shard_message *m)
     barriers_release(p);
 }
 
-/* ---- the leader ---- */
+/* ---- announcements ---- */
 
 static void route_put(struct buffer *b, const struct route_change *c)
 {
@@ -117,39 +131,103 @@ bool announcer_is_due(const struct partition *p)
 {
     const struct announcer *a = &p->announcer;
     struct list *last = a->barriers.prev;
-    return a->wants_snapshot || routes_journal_pending(p->routes) ||
+    return a->is_wanted || routes_journal_pending(p->routes) ||
            (last != &a->barriers && container_of(last, struct route_barrier, link)->number > a->sealed);
+}
+
+static void digest_seal(struct partition *p)
+{
+    struct announcer *a = &p->announcer;
+    buffer_put(&a->with_digest, buffer_bytes(&a->changes));
+    const bool is_whole =
+        routes_shared_each(p->routes, (uint32_t)slice_size(p->shard), on_route, &a->with_digest);
+    a->digest = is_whole ? routes_own_digest(p->routes) : 0;
+}
+
+static void snapshots_seal(struct partition *p)
+{
+    struct announcer *a = &p->announcer;
+    const bool is_large = routes_id_max(p->routes) > (uint32_t)slice_size(p->shard);
+    bool needs_snapshot = false, needs_digest = false;
+    for (uint32_t peer = 0; peer < LINKS; peer++) {
+        const bool takes_digest = is_large && p->shard->partitions->links[peer].features & RPC_FEATURE_SLICES;
+        uint8_t *state = &a->of[peer].state;
+        if (*state == WANTS_END)
+            *state = END_IS_SEALED;
+        else if (*state == WANTS_SNAPSHOT && is_linked(p, peer))
+            *state = takes_digest ? DIGEST_IS_SEALED : SNAPSHOT_IS_SEALED;
+        needs_snapshot |= *state == SNAPSHOT_IS_SEALED;
+        needs_digest |= *state == DIGEST_IS_SEALED;
+    }
+    if (needs_snapshot)
+        routes_page(p->routes, &(uint32_t){0}, UINT32_MAX, on_route, &a->snapshot);
+    if (needs_digest)
+        digest_seal(p);
 }
 
 bool announcer_seal(struct partition *p)
 {
     struct announcer *a = &p->announcer;
-    uint32_t at = 0;
     if (!announcer_is_due(p))
         return false;
     a->sealed++;
     routes_journal_each(p->routes, on_change, &a->changes);
-    if (!a->wants_snapshot)
-        return true;
-    a->wants_snapshot = false;
-    routes_page(p->routes, &at, UINT32_MAX, on_route, &a->snapshot);
-    for (uint32_t peer = 0; peer < LINKS; peer++)
-        if (a->of[peer].state == WANTS_SNAPSHOT && is_linked(p, peer))
-            a->of[peer].state = SNAPSHOT_IS_SEALED;
+    if (a->is_wanted)
+        snapshots_seal(p);
+    a->is_wanted = false;
     return true;
 }
 
-static void announce(struct partition *p, uint32_t peer, enum message_kind kind, const struct buffer *routes)
+static struct endpoint follower_endpoint(const struct partition *p, uint32_t peer)
 {
-    const struct endpoint to = {.id = p->lead.epoch, .peer = (uint8_t)peer, .to = (uint8_t)p->lead.partition};
-    const struct message_routes m = {.partition = p->lead.partition,
-                                     .announcement = p->announcer.stored,
-                                     .group_id = p->lead.group_id,
-                                     .time_ms = partition_time_ms(p),
-                                     .routes = buffer_bytes(routes)};
-    (kind == MESSAGE_ROUTES ? message_routes_put : message_route_changes_put)(endpoint_frame(p->shard, &to),
-                                                                              to.id, &m);
-    p->announcer.of[peer].state = HAS_SNAPSHOT;
+    return (struct endpoint){.id = p->lead.epoch, .peer = (uint8_t)peer, .to = (uint8_t)p->lead.partition};
+}
+
+static struct message_routes announcement_of(const struct partition *p, const struct buffer *routes)
+{
+    return (struct message_routes){.partition = p->lead.partition,
+                                   .announcement = p->announcer.stored,
+                                   .group_id = p->lead.group_id,
+                                   .time_ms = partition_time_ms(p),
+                                   .routes = buffer_bytes(routes)};
+}
+
+static void routes_send(struct partition *p, uint32_t peer, __typeof__(message_routes_put) *put,
+                        const struct buffer *routes)
+{
+    const struct endpoint to = follower_endpoint(p, peer);
+    const struct message_routes m = announcement_of(p, routes);
+    put(endpoint_frame(p->shard, &to), to.id, &m);
+}
+
+static void announce(struct partition *p, uint32_t peer)
+{
+    struct announcer *a = &p->announcer;
+    const struct endpoint to = follower_endpoint(p, peer);
+    switch ((enum follower_state)a->of[peer].state) {
+    case WANTS_SNAPSHOT:
+        break;
+    case SNAPSHOT_IS_SEALED:
+        routes_send(p, peer, message_routes_put, &a->snapshot);
+        a->of[peer].state = HAS_SNAPSHOT;
+        break;
+    case DIGEST_IS_SEALED:
+        SEND(p->shard, &to, routes_digest, .changes = announcement_of(p, &a->with_digest),
+             .digest = a->digest);
+        a->of[peer].state = HAS_DIGEST;
+        a->of[peer].digest_number = a->stored;
+        a->of[peer].page_at = 0;
+        break;
+    case END_IS_SEALED:
+        routes_send(p, peer, message_routes_end_put, &a->changes);
+        a->of[peer].state = HAS_SNAPSHOT;
+        break;
+    case HAS_DIGEST:
+    case WANTS_END:
+    case HAS_SNAPSHOT:
+        routes_send(p, peer, message_route_changes_put, &a->changes);
+        break;
+    }
 }
 
 void announcer_on_stored(struct partition *p)
@@ -158,23 +236,39 @@ void announcer_on_stored(struct partition *p)
     if (a->stored == a->sealed)
         return;
     a->stored = a->sealed;
-    for (uint32_t peer = 0; peer < LINKS; peer++) {
-        if (a->of[peer].state == SNAPSHOT_IS_SEALED)
-            announce(p, peer, MESSAGE_ROUTES, &a->snapshot);
-        else if (a->of[peer].state == HAS_SNAPSHOT)
-            announce(p, peer, MESSAGE_ROUTE_CHANGES, &a->changes);
-    }
-    buffer_fini(&a->changes);
-    buffer_fini(&a->snapshot);
+    for (uint32_t peer = 0; peer < LINKS; peer++)
+        announce(p, peer);
+    buffers_fini(a);
     barriers_release(p);
+}
+
+/* A page may lack a route whose end is not committed yet. So MESSAGE_ROUTES_END, at which the node drops what
+ * the pages lack, waits for another commit. Pages are small, because a node may fetch those of all partitions
+ * at the same time. */
+void announcer_on_fetch(struct partition *p, const struct shard_message *m)
+{
+    struct announcer *a = &p->announcer;
+    uint32_t *at = &a->of[m->peer].page_at;
+    if (a->of[m->peer].state != HAS_DIGEST || a->of[m->peer].digest_number != m->routes_fetch.announcement)
+        return;
+    struct buffer page = {0};
+    bool is_last = false;
+    for (int32_t work = slice_size(p->shard); work > 0 && page.n < ROUTE_PAGE_BYTES && !is_last;
+         work -= ROUTE_PAGES_A_SLICE)
+        is_last = routes_page(p->routes, at, 1, on_route, &page);
+    routes_send(p, m->peer, message_routes_page_put, &page);
+    buffer_fini(&page);
+    if (is_last) {
+        a->of[m->peer].state = WANTS_END;
+        a->is_wanted = true;
+    }
 }
 
 void announcer_resign(struct partition *p, enum message_kind kind)
 {
     const struct message_resigned m = {.partition = p->lead.partition, .group_id = p->lead.group_id};
     for (uint32_t peer = 0; peer < LINKS; peer++) {
-        const struct endpoint to = {
-            .id = p->lead.epoch, .peer = (uint8_t)peer, .to = (uint8_t)p->lead.partition};
+        const struct endpoint to = follower_endpoint(p, peer);
         if (link_has_verdicts(p->shard->partitions, peer))
             (kind == MESSAGE_RESIGNED ? message_resigned_put
                                       : message_resigning_put)(endpoint_frame(p->shard, &to), to.id, &m);
@@ -188,67 +282,6 @@ void announcer_on_break(struct partition *p, uint32_t peer)
 
 void announcer_on_link(struct partition *p, uint32_t peer)
 {
-    p->announcer.wants_snapshot |= is_linked(p, peer) && p->announcer.of[peer].state == WANTS_SNAPSHOT;
+    p->announcer.is_wanted |= is_linked(p, peer) && p->announcer.of[peer].state == WANTS_SNAPSHOT;
     barriers_release(p);
-}
-
-/* ---- each node ---- */
-
-static bool route_take(struct cursor *c, struct route_change *out)
-{
-    uint8_t is_gone = 0;
-    bool is_whole = cursor_u8(c, &is_gone) && cursor_u32(c, &out->online) &&
-                    cursor_lenbytes(c, &out->filter) && cursor_lenbytes(c, &out->group);
-    out->is_gone = is_gone;
-    return is_whole && out->filter.n && (size_t)out->filter.n + out->group.n <= UINT16_MAX;
-}
-
-static void routes_take(struct shard *sh, const struct shard_message *m)
-{
-    struct node *n = sh->node;
-    struct cursor c = cursor_of(m->routes.routes);
-    const uint64_t bit = 1ull << m->routes.partition;
-    const bool is_snapshot = m->kind == MESSAGE_ROUTES;
-    const bool has_old = is_snapshot && !(peers_get(&n->peers.partitions_unknown) & bit);
-    struct route_change r;
-    if (is_snapshot)
-        shared_filters_reset(sh, m->routes.partition);
-    while (route_take(&c, &r)) {
-        routes_partition_change(n->routes, m->routes.partition, &r, has_old);
-        if (r.group.n && !r.is_gone)
-            shared_filters_add(sh, m->routes.partition, r.filter);
-    }
-    if (has_old)
-        routes_partition_sweep(n->routes, m->routes.partition);
-    if (__atomic_fetch_and(&n->peers.partitions_unknown, ~bit, __ATOMIC_RELEASE) == bit)
-        LOG(n->conf.log, LOG_NOTICE, "partitions all known count=%u", n->conf.partitions.count);
-}
-
-bool announcement_take(struct shard *sh, const struct shard_message *m, struct leader *out)
-{
-    const uint32_t partition = m->routes.partition;
-    *out = (struct leader){.lead = {partition, m->routes.group_id, m->id}, .peer = m->peer};
-    if (partition >= sh->node->conf.partitions.count || partition % sh->node->conf.shards != sh->number)
-        return false;
-    struct leader *known = &sh->partitions->leaders[partition];
-    bool is_same_group = known->lead.group_id == out->lead.group_id;
-    bool is_known = is_same_group && known->lead.epoch == m->id;
-    bool is_newer = m->kind == MESSAGE_ROUTES && (!is_same_group || known->lead.epoch < m->id);
-    if (!is_known && !is_newer)
-        return false;
-    partition_clock_hear(sh, &out->lead, m->routes.time_ms);
-    routes_take(sh, m);
-    known->announced = out->announced = m->routes.announcement;
-    REPLY(sh, m, routes_ack, .partition = partition, .announcement = m->routes.announcement);
-    return is_newer;
-}
-
-bool resignation_take(struct shard *sh, const struct shard_message *m, struct leader *out)
-{
-    *out = sh->partitions->leaders[m->resigned.partition];
-    if (m->kind == MESSAGE_RESIGNED)
-        out->has_resigned = true;
-    else
-        out->paused_until_ms = sh->now_ms + PAUSE_MS_MAX + peers_disk_wait_ms(&sh->node->peers);
-    return out->lead.epoch == m->id && out->lead.group_id == m->resigned.group_id && out->peer == m->peer;
 }

@@ -8,6 +8,10 @@
  * leader announces nothing to a node that has just linked, and no filter is withdrawn before its end is
  * stored.
  *
+ * A node's first announcement is a snapshot of all routes. If they are more than one slice, it is their
+ * digest. A node whose routes differ then fetches pages, one at a time, and gets the changes meanwhile.
+ * route_sync.h has the node's side.
+ *
  *     a route: u8 1 if it is gone | be32 connected members | be16 length, filter | be16 length, group */
 
 #include "node/core/partition/message.h"
@@ -27,16 +31,11 @@ void announcer_resign(struct partition *p, enum message_kind kind);
 /* Frames over the link may be lost. Until then it keeps the changes, also while it is down. */
 void announcer_on_break(struct partition *p, uint32_t peer);
 void announcer_on_ack(struct partition *p, const struct shard_message *m);
+void announcer_on_fetch(struct partition *p, const struct shard_message *m);
 void announcer_tick(struct partition *p);
 
 /* Releases the caller's reference when all linked nodes have the partition's routes as they are now, or
  * partition_conf.barrier_ms after their commit. */
 void announcer_await(struct partition *p, struct pending *pending);
-
-/* Takes an announcement into the node's route table, and answers it. Returns true if it names a new leader,
- * which is *out. */
-bool announcement_take(struct shard *sh, const struct shard_message *m, struct leader *out);
-/* Reads the leader from MESSAGE_RESIGNING or MESSAGE_RESIGNED. False: this node knows another one. */
-bool resignation_take(struct shard *sh, const struct shard_message *m, struct leader *out);
 
 #endif

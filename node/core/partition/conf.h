@@ -62,6 +62,7 @@ struct partition_conf {
         outbox_memory_bytes; /* of a send queue; stored messages beyond this leave the memory; 0: none does */
     uint64_t takeover_ms;    /* see mirror/takeover.h */
     uint32_t gather_ms;      /* see gather.h */
+    uint32_t slice_size;     /* see slices.h; 0: the default */
     bool takes_clean; /* clean sessions are replicated too, so that tests can send every client through a
                          tunnel */
     const struct replicator *replicator;

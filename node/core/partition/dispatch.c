@@ -5,7 +5,9 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/consumer.h"
+#include "node/core/partition/route_sync.h"
 #include "node/core/partition/shared_filters.h"
+#include "node/core/partition/slices.h"
 #include "node/core/partition/tunnel/ask.h"
 #include "node/core/partition/handover.h"
 #include "node/core/session/blobs.h"
@@ -76,8 +78,8 @@ enum err partitions_load(struct shard *sh)
 void partitions_fini(struct shard *sh)
 {
     struct partitions *all = sh->partitions;
-    each_led (p, sh)
-        partition_free(p);
+    for (uint32_t i = 0; i < sh->node->conf.partitions.count; i++)
+        partition_fini(sh, i);
     edges_fini(sh);
     importer_fini(sh);
     mirror_fini(sh);
@@ -107,7 +109,8 @@ static void routes_await(struct shard *sh)
         all->started_ms = sh->now_ms;
     all->holds_tunnels = unknown & ~all->outage.is_local;
     if (held_tunnels && !all->holds_tunnels)
-        tunnels_resume(sh);
+        each_led (p, sh)
+            tunnels_resume(p);
     if (!all->awaits_routes || (unknown & ~(all->was_local | all->outage.is_unknown) && !is_late))
         return;
     all->awaits_routes = false;
@@ -191,6 +194,27 @@ void partitions_tick(struct shard *sh)
     }
 }
 
+static void on_slice(struct shard *sh, void *unused)
+{
+    struct slices *s = &sh->partitions->slices;
+    const uint64_t later = s->due & ~1ull << s->last;
+    (void)unused;
+    s->is_called = false;
+    s->last = (uint32_t)__builtin_ctzll(later ? later : s->due);
+    s->due &= ~(1ull << s->last);
+    route_sync_step(sh, s->last);
+    partition_step(sh, s->last);
+}
+
+static void slice_call(struct shard *sh)
+{
+    struct slices *s = &sh->partitions->slices;
+    if (!s->due || s->is_called)
+        return;
+    s->is_called = true;
+    shard_call(sh, sh->number, on_slice, NULL);
+}
+
 void partitions_end_turn(struct shard *sh)
 {
     each_led (p, sh)
@@ -206,6 +230,7 @@ void partitions_end_turn(struct shard *sh)
     stream_receivers_answer(sh);
     mirror_end_turn(sh);
     frames_post(sh);
+    slice_call(sh);
 }
 
 uint64_t partitions_due_ms(const struct shard *sh)
@@ -245,7 +270,11 @@ static void member_remember(struct partitions *all, uint64_t member)
 /* Frames may be lost, so tunnels and streams have to be opened anew. */
 static void endpoints_break(struct shard *sh, uint32_t peer)
 {
-    tunnels_on_break(sh, peer);
+    int32_t work = slice_size(sh);
+    each_led (p, sh) {
+        tunnels_on_break(p, peer);
+        tunnels_drop_broken(p, &work);
+    }
     stream_receivers_on_break(sh, peer);
     edges_on_break(sh, peer);
     source_on_break(&sh->partitions->local, peer);
@@ -343,7 +372,7 @@ static void on_routes_ack(struct shard *sh, const struct shard_message *m)
 {
     struct partition *p = sh->partitions->led[m->routes_ack.partition];
     if (p && p->lead.epoch == m->id)
-        announcer_on_ack(p, m);
+        (m->kind == MESSAGE_ROUTES_ACK ? announcer_on_ack : announcer_on_fetch)(p, m);
 }
 
 /* A stream ends at such a message, because the answer to a later one would acknowledge it too. */
@@ -362,6 +391,10 @@ void partitions_on_frame(struct shard *sh, struct shard_frame *frame)
         [MESSAGE_ROUTES] = on_announcement,
         [MESSAGE_ROUTE_CHANGES] = on_announcement,
         [MESSAGE_ROUTES_ACK] = on_routes_ack,
+        [MESSAGE_ROUTES_DIGEST] = on_announcement,
+        [MESSAGE_ROUTES_FETCH] = on_routes_ack,
+        [MESSAGE_ROUTES_PAGE] = on_announcement,
+        [MESSAGE_ROUTES_END] = on_announcement,
         [MESSAGE_STREAM_OPEN] = stream_on_open,
         [MESSAGE_PUBLISH] = stream_on_publish,
         [MESSAGE_ANSWER] = stream_on_answer,

@@ -2,6 +2,7 @@
 #include "node/core/partition/handover.h"
 
 #include "node/core/partition/announce.h"
+#include "node/core/partition/broadcast.h"
 #include "node/core/partition/stream/receiver.h"
 #include "node/core/partition/stream/sender.h"
 #include "node/core/partition/tunnel/tunnel.h"
@@ -22,13 +23,24 @@ static void resigning_begin(struct partition *p)
     announcer_resign(p, MESSAGE_RESIGNING);
 }
 
+void handover_resume_held(struct partition *p)
+{
+    streams_resume(p); /* first, because they have the older messages */
+    tunnels_resume(p);
+}
+
 static void opening_end(struct partition *p)
 {
     p->handover.stage = HANDOVER_SERVING;
-    streams_resume(p); /* first, because they have the older messages */
-    tunnels_resume(p->shard);
+    handover_resume_held(p);
     if (p->handover.has_notice)
         resigning_begin(p);
+}
+
+static void draining_begin(struct partition *p)
+{
+    p->handover.stage = HANDOVER_DRAINING;
+    handover_resume_held(p);
 }
 
 static void stage_step(struct partition *p)
@@ -40,7 +52,7 @@ static void stage_step(struct partition *p)
     if (h->stage == HANDOVER_OPENING)
         opening_end(p);
     else if (h->stage == HANDOVER_RESIGNING)
-        h->stage = HANDOVER_DRAINING;
+        draining_begin(p);
 }
 
 void handover_init(struct partition *p)
@@ -83,7 +95,8 @@ void handover_tick(struct partition *p)
 bool handover_is_done(const struct partition *p)
 {
     return p->handover.stage == HANDOVER_DRAINING && !p->persist.in_flight && list_is_empty(&p->held) &&
-           list_is_empty(&p->qos0_waits) && source_is_answered(&p->source) && tunnels_are_drained(p);
+           list_is_empty(&p->qos0_waits) && broadcasts_are_stored(p) && source_is_answered(&p->source) &&
+           tunnels_are_drained(p);
 }
 
 void handover_note(struct shard *sh, uint32_t partition)

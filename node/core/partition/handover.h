@@ -22,6 +22,8 @@ void handover_init(struct partition *p);
 void handover_begin(struct partition *p);
 void handover_on_noted(struct shard *sh, const struct shard_message *m);
 void handover_tick(struct partition *p);
+/* Goes on with the messages that the partition has held back, see partition_holds_messages(). */
+void handover_resume_held(struct partition *p);
 
 /* Whether the leader has drained, and may resign. Asked at the end of a turn, when nothing is dirty. */
 bool handover_is_done(const struct partition *p);

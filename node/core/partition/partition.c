@@ -6,6 +6,8 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/groups.h"
+#include "node/core/partition/broadcast.h"
+#include "node/core/partition/slices.h"
 #include "storage/pieces.h"
 #include "node/core/session/qos0_wait.h"
 #include "node/core/partition/tunnel/ask.h"
@@ -27,7 +29,15 @@
 #include "proto/base/mem.h"
 #include "storage/walk.h"
 
-enum { BATCH_NUMBERS_BITS = 24 };
+enum {
+    BATCH_NUMBERS_BITS = 24,
+    SLOTS_A_SESSION = 8, /* looking at so many sessions costs about as much as freeing one */
+};
+
+struct partition_load {
+    struct sessions_load sessions;
+    struct broadcasts_load broadcasts;
+};
 
 /* In STORE_META: be64 source.number. No number that is in the rows, or at a destination, is given again. */
 static struct bytes number_key(void)
@@ -35,49 +45,114 @@ static struct bytes number_key(void)
     return bytes_str("number");
 }
 
-/* ---- closing ---- */
-
-static void sessions_drop(struct partition *p)
+/* As partition_led(), but it may still be loading. */
+static struct partition *partition_find(const struct partitions *all, const struct leadership *lead)
 {
-    struct shard *sh = p->shard;
-    for (uint32_t i = 0; i < sh->session_slots.n; i++) {
-        struct session *s = slotmap_at(&sh->session_slots, i);
-        if (!s || session_partition(s) != p)
-            continue;
-        TELL(sh, session_suspended, .session = s);
-        session_remove(s);
-    }
+    struct partition *p = all->loading[lead->partition];
+    return p && leadership_eq(&p->lead, lead) ? p : partition_led(all, lead);
 }
 
-void partition_free(struct partition *p)
+static void load_end(struct partition *p)
+{
+    p->shard->partitions->loading[p->lead.partition] = NULL;
+    sessions_load_fini(&p->load->sessions);
+    free(p->load);
+    p->load = NULL;
+}
+
+/* ---- closing ---- */
+
+/* Stops when *work is used up. True: none is left. */
+static bool sessions_drop(struct partition *p, int32_t *work)
 {
     struct shard *sh = p->shard;
-    CHECK(sh->partitions->led[p->lead.partition] == p);
+    for (; p->close_at<sh->session_slots.n && * work> 0; p->close_at++) {
+        struct session *s = slotmap_at(&sh->session_slots, p->close_at);
+        *work -= p->close_at % SLOTS_A_SESSION == 0;
+        if (!s || session_partition(s) != p)
+            continue;
+        *work -= 1 + (int32_t)s->subs_n;
+        TELL(sh, session_suspended, .session = s);
+        while (s->subs_n)
+            session_sub_del(s, s->subs[s->subs_n - 1]);
+        session_remove(s);
+    }
+    return p->close_at == sh->session_slots.n;
+}
+
+/* It has no sessions. */
+static void partition_free(struct partition *p)
+{
+    announcer_fini(p);
+    persist_fini(&p->persist);
+    subs_fini(&p->subs);
+    routes_free(p->routes);
+    free(p);
+}
+
+static void close_step(struct partition *p)
+{
+    struct partition **closing = &p->shard->partitions->closing[p->lead.partition];
+    int32_t work = slice_size(p->shard);
+    if (!tunnels_drop_broken(p, &work) || !sessions_drop(p, &work))
+        return;
+    partition_free(p);
+    *closing = NULL;
+}
+
+/* From here on the partition reads no row and answers nobody. Later slices free its tunnels and sessions. */
+static void close_begin(struct partition *p)
+{
+    struct shard *sh = p->shard;
+    struct partitions *all = sh->partitions;
+    const uint32_t number = p->lead.partition;
     streams_drop_held(p);
     asks_drop(p);
     stream_marks_fini(sh, &p->marks);
     uidset_fini(&p->receipts.unstored);
-    tunnels_drop(p);
+    broadcasts_drop(p);
+    for (uint32_t peer = 0; peer < LINKS; peer++)
+        tunnels_on_break(p, peer);
     source_fini(&p->source);
     announcer_resign(p, MESSAGE_RESIGNED);
-    announcer_fini(p);
+    routes_journal_stop(p->routes);
     if (sh->groups)
         groups_drop(p);
-    sessions_drop(p);
-    persist_fini(&p->persist);
-    subs_fini(&p->subs);
-    routes_free(p->routes);
     store_reader_free(p->reader);
     store_close(p->rows);
-    sh->partitions->led[p->lead.partition] = NULL;
-    free(p);
+    p->reader = NULL;
+    p->rows = NULL;
+    p->failure = ERR_CLOSED;
+    if (p->load)
+        load_end(p);
+    all->led[number] = NULL;
+    if (all->closing[number])
+        partition_free(p);
+    else
+        all->closing[number] = p;
+    slice_request(sh, number);
+}
+
+/* Closes the leadership that the shard has of this partition, if any. */
+static void close_any(struct partitions *all, uint32_t number)
+{
+    struct partition *p = all->led[number] ? all->led[number] : all->loading[number];
+    if (p)
+        close_begin(p);
 }
 
 void partition_close(struct shard *sh, const struct leadership *lead)
 {
-    struct partition *p = partition_led(sh->partitions, lead);
+    struct partition *p = partition_find(sh->partitions, lead);
     if (p)
-        partition_free(p);
+        close_begin(p);
+}
+
+void partition_fini(struct shard *sh, uint32_t number)
+{
+    close_any(sh->partitions, number);
+    while (sh->partitions->closing[number])
+        close_step(sh->partitions->closing[number]);
 }
 
 static void resign(struct partition *p)
@@ -88,14 +163,16 @@ static void resign(struct partition *p)
     if (cause != OK)
         LOG(conf->log, LOG_WARNING, "partition rows unreadable partition=%u error=\"%s\"", lead.partition,
             err_name(cause));
-    partition_free(p);
+    close_begin(p);
     conf->partitions.replicator->resign(conf->partitions.replicator->ctx, &lead, cause);
 }
 
 void partition_hand_over(struct shard *sh, const struct leadership *lead)
 {
-    struct partition *p = partition_led(sh->partitions, lead);
-    if (p && p->failure == OK)
+    struct partition *p = partition_find(sh->partitions, lead);
+    if (p && p->load)
+        resign(p);
+    else if (p && p->failure == OK)
         handover_begin(p);
 }
 
@@ -130,33 +207,83 @@ static enum err number_load(struct partition *p, struct store_reader *reader)
     return value.n == 8 ? OK : ERR_CORRUPT;
 }
 
-static enum err rows_load(struct partition *p)
+/* The rows that the sessions need. */
+static enum err first_rows_load(struct partition *p, struct store_reader *reader)
+{
+    const enum err e = number_load(p, reader);
+    return e == OK ? partition_clock_open(p, reader) : e;
+}
+
+/* The rows that need a partition which is serving. */
+static enum err last_rows_load(struct partition *p, struct store_reader *reader)
+{
+    enum err e = stream_marks_load(&p->marks, reader);
+    e = e == OK ? imports_load(p, reader) : e;
+    e = e == OK ? retained_rows_load(p, reader) : e;
+    e = e == OK ? source_load(&p->source, reader) : e;
+    return e;
+}
+
+static enum err rows_load(struct partition *p,
+                          enum err (*load)(struct partition *p, struct store_reader *reader))
 {
     struct store_reader *reader;
     enum err e = store_look_begin(&reader, p->rows);
     if (e != OK)
         return e;
-    e = number_load(p, reader);
-    e = e == OK ? partition_clock_open(p, reader) : e;
-    e = e == OK ? stream_marks_load(&p->marks, reader) : e;
-    e = e == OK ? imports_load(p, reader) : e;
-    e = e == OK ? retained_rows_load(p, reader) : e;
-    e = e == OK ? source_load(&p->source, reader) : e;
+    e = load(p, reader);
     store_look_end(reader);
-    reviews_on_load(p->shard);
-    return e == OK ? sessions_load_partition(p) : e;
+    return e;
+}
+
+static enum err serving_begin(struct partition *p)
+{
+    struct shard *sh = p->shard;
+    load_end(p);
+    sh->partitions->led[p->lead.partition] = p;
+    p->opened_ms = sh->now_ms;
+    handover_init(p);
+    const enum err e = rows_load(p, last_rows_load);
+    if (e != OK)
+        return e;
+    COUNT(sh, PARTITIONS_OPENED);
+    LOG(sh->node->conf.log, LOG_DEBUG, "partition opened partition=%u epoch=%llu outbox=%llu",
+        p->lead.partition, (unsigned long long)p->lead.epoch, (unsigned long long)p->source.records);
+    routes_journal_start(p->routes);
+    reviews_on_load(sh);
+    if (sh->groups)
+        groups_on_loaded(p);
+    for (uint32_t i = 0; i < sh->partitions->forgotten_n; i++)
+        partition_forget(p, sh->partitions->forgotten[i]);
+    source_pump(&p->source);
+    return p->failure;
+}
+
+/* The rows stay as they are between slices, because the partition submits no batch before it serves. If
+ * another leader changes them, this one can never commit, and so never announces itself. */
+static void load_step(struct partition *p)
+{
+    struct partition_load *load = p->load;
+    int32_t work = slice_size(p->shard);
+    if (p->failure == OK && !load->sessions.is_done)
+        p->failure = sessions_load_slice(p, &load->sessions, &work);
+    if (p->failure == OK && load->sessions.is_done)
+        p->failure = broadcasts_load_slice(p, &load->broadcasts, &load->sessions, &work);
+    if (p->failure == OK && load->broadcasts.is_done)
+        p->failure = serving_begin(p);
+    if (p->failure != OK)
+        resign(p);
 }
 
 void partition_open(struct shard *sh, const struct leadership *lead, struct store *rows,
                     enum rows_state state, uint32_t batch_bytes)
 {
     CHECK(lead->partition % sh->node->conf.shards == sh->number && lead->epoch);
-    if (sh->partitions->led[lead->partition])
-        partition_free(sh->partitions->led[lead->partition]);
-    struct partition *p = sh->partitions->led[lead->partition] = mem_zalloc(sizeof *p);
+    close_any(sh->partitions, lead->partition);
+    struct partition *p = sh->partitions->loading[lead->partition] = mem_zalloc(sizeof *p);
+    p->load = mem_zalloc(sizeof *p->load);
     p->shard = sh;
     p->lead = *lead;
-    p->opened_ms = sh->now_ms;
     p->rows = rows;
     p->rows_state = state;
     p->batch_bytes = batch_bytes;
@@ -168,32 +295,45 @@ void partition_open(struct shard *sh, const struct leadership *lead, struct stor
     subs_init(&p->subs, p->routes, 0);
     persist_init(&p->persist);
     announcer_init(p);
-    handover_init(p);
+    list_init(&p->broadcasts.all);
+    tunnels_init(p);
     list_init(&p->held);
     list_init(&p->asks);
     list_init(&p->qos0_waits);
     p->failure = store_reader_new(&p->reader, rows);
-    p->failure = p->failure == OK ? rows_load(p) : p->failure;
-    if (p->failure != OK) {
-        resign(p);
-        return;
-    }
-    COUNT(sh, PARTITIONS_OPENED);
-    LOG(sh->node->conf.log, LOG_DEBUG, "partition opened partition=%u epoch=%llu outbox=%llu",
-        lead->partition, (unsigned long long)lead->epoch, (unsigned long long)p->source.records);
-    routes_journal_enable(p->routes);
-    for (uint32_t i = 0; i < sh->partitions->forgotten_n; i++)
-        partition_forget(p, sh->partitions->forgotten[i]);
-    source_pump(&p->source);
+    p->failure = p->failure == OK ? rows_load(p, first_rows_load) : p->failure;
+    if (sh->partitions->slices.due)
+        slice_request(sh, lead->partition);
+    else /* a small partition serves in this turn */
+        partition_step(sh, lead->partition);
 }
 
 void partition_set_room(struct shard *sh, const struct leadership *lead, bool has_room)
 {
-    struct partition *p = partition_led(sh->partitions, lead);
+    struct partition *p = partition_find(sh->partitions, lead);
     if (!p)
         return;
     p->has_room = has_room;
     tunnels_on_room(p);
+}
+
+/* ---- slices ---- */
+
+void partition_step(struct shard *sh, uint32_t number)
+{
+    struct partitions *all = sh->partitions;
+    struct partition *led = all->led[number];
+    if (all->closing[number]) {
+        close_step(all->closing[number]);
+    } else if (all->loading[number]) {
+        load_step(all->loading[number]);
+    } else if (led && tunnels_drop_broken(led, &(int32_t){slice_size(sh)}) && broadcasts_are_due(led)) {
+        broadcasts_step(led);
+        if (!partition_holds_messages(led))
+            handover_resume_held(led);
+    }
+    if (all->closing[number] || all->loading[number])
+        slice_request(sh, number);
 }
 
 /* ---- batches ---- */
@@ -203,8 +343,7 @@ static void on_batch_sealed(struct shard *sh, void *lead)
     struct partition *p = partition_led(sh->partitions, lead);
     free(lead);
     if (p && p->failure == OK)
-        streams_resume(p);
-    tunnels_resume(sh);
+        handover_resume_held(p);
 }
 
 static void batch_end(struct partition *p)
@@ -245,6 +384,7 @@ static void batch_submit(struct partition *p)
     struct store_batch b;
     store_batch_init(&b);
     p->batches_sealed++;
+    broadcasts_seal(p);
     if (partition_is_full(p)) /* in a turn of its own: this one has written to its connections already */
         mail_push(p->shard, p->shard->number,
                   &(struct mail){.kind = MAIL_CALL,
@@ -277,10 +417,14 @@ void partition_end_turn(struct partition *p)
     if (p->persist.changes != p->changes_told)
         __atomic_add_fetch(&p->shard->node->peers.partition_changes, 1, __ATOMIC_RELAXED);
     p->changes_told = p->persist.changes;
-    if (p->failure == OK && p->handover.stage == HANDOVER_DRAINING)
+    if (p->failure == OK && p->handover.stage == HANDOVER_DRAINING) {
         source_spill(&p->source);
+        broadcasts_spill(p);
+    }
     while (p->failure == OK && !p->persist.in_flight && partition_batch_is_due(p))
         batch_submit(p);
+    if (broadcasts_are_due(p))
+        slice_request(p->shard, p->lead.partition);
     if (p->failure != OK)
         resign(p);
 }

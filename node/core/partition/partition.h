@@ -10,11 +10,13 @@ struct partition;
 struct shard;
 struct store;
 
-/* Loads the sessions and serves them. Takes `rows`, a store with all that the partition has committed. If the
- * rows cannot be read whole, the shard resigns. Further messages wait once a batch has batch_bytes. */
+/* Loads the sessions in slices, and then serves them. Takes `rows`, a store with all that the partition has
+ * committed. If the rows cannot be read whole, the shard resigns. Further messages wait once a batch has
+ * batch_bytes. */
 void partition_open(struct shard *sh, const struct leadership *lead, struct store *rows,
                     enum rows_state state, uint32_t batch_bytes);
-/* Drops all that the partition has in memory, and tells no client. Harmless if the leadership is over. */
+/* Closes the rows at once, drops the partition's memory in slices, and tells no client. Harmless if the
+ * leadership is over. */
 void partition_close(struct shard *sh, const struct leadership *lead);
 /* Another node is about to lead. The partition finishes its work, and resigns. */
 void partition_hand_over(struct shard *sh, const struct leadership *lead);
@@ -31,6 +33,9 @@ void partition_end_turn(struct partition *p);
 /* Closes the partition if it has finished a handover. Nothing is dirty. */
 void partition_end_handover(struct partition *p);
 
-void partition_free(struct partition *p);
+/* Runs the next slice of closing, loading, broken tunnels or broadcasts, if there is one; see slices.h. */
+void partition_step(struct shard *sh, uint32_t number);
+/* Frees at once all that the shard has of the partition. */
+void partition_fini(struct shard *sh, uint32_t number);
 
 #endif

@@ -6,7 +6,15 @@
 
 struct partition *partition_get(const struct shard *sh, uint32_t number)
 {
-    return sh->partitions->led[number];
+    const struct partitions *all = sh->partitions;
+    if (likely(all->led[number] != NULL))
+        return all->led[number];
+    return all->closing[number] ? all->closing[number] : all->loading[number];
+}
+
+bool partition_is_serving(const struct partition *p)
+{
+    return p->shard->partitions->led[p->lead.partition] == p;
 }
 
 struct persist *partition_persist(struct partition *p)

@@ -80,6 +80,12 @@ void shared_filters_reset(struct shard *sh, uint32_t partition)
     prefix_put(key, partition);
     memset(sh->partitions->shared_filters->written, 0, sizeof sh->partitions->shared_filters->written);
     store_batch_del_prefix(&sh->persist.ops, STORE_META, bytes_of(key, PARTITION_KEY_N));
+}
+
+void shared_filters_complete(struct shard *sh, uint32_t partition)
+{
+    uint8_t key[FILTER_KEY_N];
+    prefix_put(key, partition);
     persist_put(sh, STORE_META, bytes_of(key, PARTITION_KEY_N), bytes_str(""));
 }
 

@@ -26,5 +26,7 @@ bool shared_filters_match(const struct shard *sh, uint64_t partitions, struct by
 /* A snapshot of the partition's routes begins. */
 void shared_filters_reset(struct shard *sh, uint32_t partition);
 void shared_filters_add(struct shard *sh, uint32_t partition, struct bytes filter);
+/* The snapshot is complete. */
+void shared_filters_complete(struct shard *sh, uint32_t partition);
 
 #endif

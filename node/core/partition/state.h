@@ -20,17 +20,40 @@
 
 struct importer;
 struct mirror;
+struct partition_load;
 
 /* The routes of a partition on their way to the nodes, see announce.h. */
 struct announcer {
     uint64_t sealed, stored; /* the numbers of the last announcements in a batch, and in a commit */
     struct buffer changes, snapshot;
+    struct buffer with_digest; /* the routes in MESSAGE_ROUTES_DIGEST */
+    uint64_t digest;
     struct {
         uint8_t state;
+        uint32_t page_at; /* the route id at which its next page begins */
         uint64_t acked;
+        uint64_t digest_number; /* of the announcement that was its digest */
     } of[LINKS];
-    bool wants_snapshot;
+    bool is_wanted; /* a node waits for its snapshot, or for the end of its pages */
     struct list barriers;
+};
+
+/* How far a node is in replacing its routes of a partition, see route_sync.h. */
+struct route_sync {
+    enum { SYNC_IDLE, SYNC_RESETTING, SYNC_CONFIRMING, SYNC_SWEEPING } stage;
+    uint32_t at;            /* the route id at which resetting or sweeping goes on */
+    struct leadership lead; /* whose pages the node fetches; epoch 0: nobody's */
+    uint64_t digest_number; /* of that leader's announcement */
+    uint8_t peer;
+};
+
+/* The messages that a partition delivers in slices, see broadcast.h. */
+enum { BROADCASTS_MAX = 32 };
+struct broadcasts {
+    struct list all; /* oldest first */
+    uint32_t n, stored_n;
+    uint32_t ordinal; /* of the newest one */
+    bool awaits_seal; /* the next batch has a slice already */
 };
 
 /* The beginning and the end of a leadership, see handover.h. */
@@ -57,7 +80,13 @@ struct partition {
     struct receipts receipts;
     struct announcer announcer;
     struct handover handover;
-    struct list asks; /* see tunnel/ask.h */
+    struct broadcasts broadcasts;
+    struct partition_load *load; /* NULL: it is not being loaded */
+    uint32_t close_at;           /* while it closes: the next one of the shard's session_slots */
+    struct list tunnels[LINKS];  /* by the link to their edge */
+    struct list tunnels_broken;  /* that are yet to be dropped */
+    struct list tunnels_busy;    /* all that have a packet to read or to answer, and some others */
+    struct list asks;            /* see tunnel/ask.h */
     uint64_t batches_sealed, batches_stored;
     uint32_t changes_told; /* persist.changes, as peers.partition_changes has counted it */
     uint64_t queued_bytes; /* about what messages add to the next batch */
@@ -99,6 +128,14 @@ struct partition_clock {
 
 struct partitions {
     struct partition *led[PARTITIONS_MAX];
+    /* These serve nobody. A partition loads no session until its predecessor has finished closing. */
+    struct partition *loading[PARTITIONS_MAX], *closing[PARTITIONS_MAX];
+    struct slices {
+        uint64_t due; /* partitions, a bit each */
+        uint32_t last;
+        bool is_called;
+    } slices; /* see slices.h */
+    struct route_sync route_syncs[PARTITIONS_MAX];
     struct leader leaders[PARTITIONS_MAX];
     struct partition_clock clocks[PARTITIONS_MAX];
     struct peer_link links[LINKS];
@@ -161,10 +198,16 @@ static inline size_t partitions_message_bytes_max(const struct peers *peers)
     return peers_has_old(peers) ? PARTITION_MESSAGE_BYTES_MAX : STORE_VALUE_MAX;
 }
 
+/* A leader that drains takes its last messages in any case. */
+static inline bool partition_has_many_broadcasts(const struct partition *p)
+{
+    return p->broadcasts.n >= BROADCASTS_MAX && p->handover.stage != HANDOVER_DRAINING;
+}
+
 /* Whether new messages wait, in streams and in tunnels. */
 static inline bool partition_holds_messages(const struct partition *p)
 {
-    return partition_is_full(p) || p->handover.stage == HANDOVER_OPENING;
+    return partition_is_full(p) || p->handover.stage == HANDOVER_OPENING || partition_has_many_broadcasts(p);
 }
 
 /* Whether the link is up, and its node is of 0.3.0 or later. */
@@ -173,11 +216,17 @@ static inline bool link_has_verdicts(const struct partitions *all, uint32_t peer
     return all->links[peer].state == PEER_LINK_UP && all->links[peer].features & RPC_FEATURE_VERDICTS;
 }
 
+/* Of two leaderships of one partition. */
+static inline bool leadership_eq(const struct leadership *a, const struct leadership *b)
+{
+    return a->group_id == b->group_id && a->epoch == b->epoch;
+}
+
 /* NULL: the shard does not have this leadership. */
 static inline struct partition *partition_led(const struct partitions *all, const struct leadership *lead)
 {
     struct partition *p = all->led[lead->partition];
-    return p && p->lead.group_id == lead->group_id && p->lead.epoch == lead->epoch ? p : NULL;
+    return p && leadership_eq(&p->lead, lead) ? p : NULL;
 }
 
 /* The partitions that may have a subscriber of anything, because their routes are not known. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/session/bridge_queue.h"
 
+#include "node/core/partition/broadcast.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
 
@@ -20,6 +21,7 @@ bool bridge_queue_on_offline(struct session *s)
     char name[LOG_ESCAPED_MAX];
     if (!bridge_queue_is_orphaned(s))
         return false;
+    broadcasts_catch_up(s);
     if (!sendq_unfinished(s->q))
         return true;
     while (s->subs_n) {

@@ -68,6 +68,7 @@ struct session *session_new_in(struct shard *sh, struct partition *p, struct byt
 {
     struct session *s = session_new_apart(sh, id);
     s->partition = p ? (uint8_t)(p->lead.partition + 1) : 0;
+    s->wave = p ? 0 : s->wave;
     s->number = number ? number : p ? ++p->source.number : sh->session_next++ * NODE_SHARDS_MAX + sh->number;
     ptrtab_add(&sh->sessions, s);
     s->slot = slotmap_add(&sh->session_slots, s);

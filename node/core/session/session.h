@@ -60,7 +60,7 @@ struct session {
     uint32_t slot;         /* in the shard's session_slots, or proxy_slots */
     uint32_t collected_at; /* see deliver.c */
     uint32_t dropped;      /* messages that its bounds refused */
-    uint32_t wave;         /* the last one that it was served by, see wave.c */
+    uint32_t wave;         /* the last one that it was served by, see wave.c and partition/broadcast.c */
     uint16_t inflight_max;
     uint16_t
         open_publishes; /* QoS 2 messages of ended connections that may yet fail, which frees their ids */
@@ -109,6 +109,12 @@ static inline bool session_is_persistent(const struct session *s)
 static inline struct partition *session_partition(const struct session *s)
 {
     return unlikely(s->partition) ? partition_get(s->shard, s->partition - 1u) : NULL;
+}
+
+/* Whether its partition is loading or closing. Timers and walks over all sessions leave it alone then. */
+static inline bool session_is_inactive(const struct session *s)
+{
+    return unlikely(s->partition) && !partition_is_serving(session_partition(s));
 }
 
 /* How far the clock of its stored times is ahead of the node's own. */

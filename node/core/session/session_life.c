@@ -5,6 +5,7 @@
 #include "node/core/backlog/member.h"
 #include "node/core/conn.h"
 #include "node/core/deliver.h"
+#include "node/core/partition/broadcast.h"
 #include "node/core/roam/claim_tell.h"
 #include "node/core/session/bridge_queue.h"
 #include "node/core/session/pending.h"
@@ -123,6 +124,7 @@ void session_report_loss(struct session *s)
 void session_end(struct session *s)
 {
     CHECK(s->conn == NULL);
+    broadcasts_catch_up(s); /* so that they count as dropped */
     session_report_loss(s);
     will_publish(s);
     const uint32_t of_bridge = client_id_is_bridge(session_id(s)) ? bridge_queue_on_end(s) : 0;
@@ -294,6 +296,10 @@ static bool loss_is_due(struct shard *sh)
 
 void session_on_timer(struct session *s)
 {
+    if (session_is_inactive(s)) {
+        session_timer_start(s);
+        return;
+    }
     if (s->conn) {
         await_rel_expire(s);
         return;

@@ -11,9 +11,16 @@
 #include "proto/record/record.h"
 #include "storage/walk.h"
 
+struct loaded_session {
+    uint64_t number;
+    uint32_t slot;
+};
+
 struct loader {
     struct node *node;
     struct partition *partition; /* NULL: the sessions are local */
+    struct sessions_load *load;  /* of a partition */
+    int64_t work;                /* what is left of a partition's slice */
     struct store_reader *sessions;
     struct store_reader *rest; /* a reader has one position, and queues are read amid sessions */
     struct store_walk subs;    /* at the next subscription: both tables are ordered by session number */
@@ -92,7 +99,7 @@ static void load_connection(struct session *s, const struct record_session *r)
         s->since_ms = s->shard->wall_ms;
 }
 
-static void load_session(struct loader *l, uint64_t number, const struct record_session *r)
+static struct session *load_session(struct loader *l, uint64_t number, const struct record_session *r)
 {
     struct shard *sh = l->partition ? l->partition->shard : l->node->shards[node_home(l->node, r->client_id)];
     struct session *older = session_find_in(sh, l->partition, r->client_id);
@@ -115,6 +122,41 @@ static void load_session(struct loader *l, uint64_t number, const struct record_
     load_state(l, s);
     session_timer_start(s);
     l->loaded++;
+    return s;
+}
+
+/* Notes where the next slice would begin. Returns true if this one is over. */
+static bool slice_ends_at(struct loader *l, const struct session *s)
+{
+    struct sessions_load *load = l->load;
+    load->v = mem_room(load->v, load->n, &load->cap, sizeof *load->v);
+    load->v[load->n++] = (struct loaded_session){s->number, s->slot};
+    l->work -= 1 + (int64_t)s->subs_n;
+    if (l->work > 0)
+        return false;
+    CHECK(l->subs.key.n <= sizeof load->sub_key);
+    bytes_put(load->sub_key, l->subs.key);
+    load->sub_key_n = l->subs.key.n;
+    load->is_after_damage = l->is_after_damage;
+    return true;
+}
+
+static bool walk_return(struct store_walk *w, struct bytes key)
+{
+    return store_walk_seek(w, key) && bytes_eq(w->key, key);
+}
+
+/* Puts both walks where the last slice has left them, which is at intact records. False: one of these is not
+ * found again. */
+static bool walks_resume(struct loader *l, struct store_walk *sessions)
+{
+    const struct sessions_load *load = l->load;
+    uint8_t key[8];
+    be64_put(key, load->v[load->n - 1].number);
+    l->is_after_damage = load->is_after_damage;
+    l->subs.result = ERR_NOTFOUND;
+    return walk_return(sessions, bytes_of(key, sizeof key)) &&
+           (!load->sub_key_n || walk_return(&l->subs, bytes_of(load->sub_key, load->sub_key_n)));
 }
 
 /* False: pages of the table are damaged. Which sessions there were cannot be told, and a new one might get
@@ -123,8 +165,12 @@ static void load_session(struct loader *l, uint64_t number, const struct record_
 static bool load_all(struct loader *l)
 {
     struct store_walk w = {.reader = l->sessions, .table = STORE_SESSIONS};
-    store_walk_next(&l->subs);
-    while (store_walk_next(&w)) {
+    bool is_paused = false;
+    if (!l->load || !l->load->n)
+        store_walk_next(&l->subs);
+    else if (!walks_resume(l, &w))
+        return false;
+    while (!is_paused && store_walk_next(&w)) {
         struct record_session r;
         uint64_t number = w.key.n == 8 ? be64_get(w.key.p) : 0;
         l->number_max = number > l->number_max ? number : l->number_max;
@@ -134,10 +180,11 @@ static bool load_all(struct loader *l)
         }
         if (l->partition)
             record_session_shift(&r, l->partition->time_offset);
-        load_session(l, number, &r);
+        const struct session *s = load_session(l, number, &r);
         record_session_fini(&r);
+        is_paused = l->load && slice_ends_at(l, s);
     }
-    return w.result == ERR_NOTFOUND && (l->subs.key.n || l->subs.result == ERR_NOTFOUND);
+    return (is_paused || w.result == ERR_NOTFOUND) && (l->subs.key.n || l->subs.result == ERR_NOTFOUND);
 }
 
 static enum err load_sessions(struct loader *l, struct store *store)
@@ -169,8 +216,33 @@ enum err sessions_load(struct node *n, uint64_t *number_max)
     return e;
 }
 
-enum err sessions_load_partition(struct partition *p)
+enum err sessions_load_slice(struct partition *p, struct sessions_load *load, int32_t *work)
 {
-    struct loader l = {.node = p->shard->node, .partition = p, .subs = {.table = STORE_SUBS}};
-    return load_sessions(&l, p->rows);
+    struct loader l = {
+        .node = p->shard->node, .partition = p, .load = load, .work = *work, .subs = {.table = STORE_SUBS}};
+    const enum err e = load_sessions(&l, p->rows);
+    load->is_done = l.work > 0;
+    *work = load->is_done ? (int32_t)l.work : 0;
+    return e;
+}
+
+static int loaded_compare(const void *number, const void *loaded)
+{
+    const uint64_t a = *(const uint64_t *)number, b = ((const struct loaded_session *)loaded)->number;
+    return (a > b) - (a < b);
+}
+
+/* A session that a newer one has replaced has left its slot. */
+struct session *sessions_load_find(const struct partition *p, const struct sessions_load *load,
+                                   uint64_t number)
+{
+    const struct loaded_session *found =
+        load->n ? bsearch(&number, load->v, load->n, sizeof *load->v, loaded_compare) : NULL;
+    struct session *s = found ? slotmap_at(&p->shard->session_slots, found->slot) : NULL;
+    return s && s->number == number && session_partition(s) == p ? s : NULL;
+}
+
+void sessions_load_fini(struct sessions_load *load)
+{
+    free(load->v);
 }

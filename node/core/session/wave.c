@@ -7,6 +7,7 @@
 #include "node/core/roam/handoff.h"
 #include "node/core/session/persist.h"
 #include "node/core/shard_i.h"
+#include "node/route/subs_walk.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -29,17 +30,14 @@ struct wave {
     struct publication p;
     uint64_t hash; /* of its topic */
     uint32_t number;
-    uint32_t at; /* the list that is served */
-    uint32_t lists_n;
-    struct sublist **lists;
+    struct subs_walk walk;
     /* Of a message of which its publisher is told before all have it: that it is kept, and who has it, is
      * stored. */
     uint64_t handoff; /* its number, see handoff.h; 0: its publisher waits */
     uint32_t pieces;
     uint32_t served_n;
     uint64_t *served;
-    uint8_t how; /* enum handoff_how: whether all this is tried again after a batch that fails */
-    bool has_begun;
+    uint8_t how;      /* enum handoff_how: whether all this is tried again after a batch that fails */
     bool is_unstored; /* its record is in no batch that has succeeded */
 };
 
@@ -119,7 +117,7 @@ static void wave_free(struct shard *sh, struct wave *w)
     list_del(&w->link);
     sh->waves.messages_n--;
     publication_answer_late(sh, &w->p);
-    free(w->lists);
+    subs_walk_fini(&w->walk);
     free(w->served);
     free(w);
     crowd_look(sh);
@@ -153,14 +151,6 @@ static void serve(struct shard *sh, struct wave *w, struct session *s, int32_t *
         w->served[w->served_n++] = s->number;
 }
 
-/* The list of a route that matched when it began; another one may have it since. */
-static struct sublist *list_of(const struct wave *w)
-{
-    struct sublist *l = w->lists[w->at];
-    const struct route *r = l->n ? sublist_items(l)[0]->route : NULL;
-    return r && !route_is_shared(r) && topic_match(route_filter(r), w->p.m.topic) ? l : NULL;
-}
-
 static void served_note(struct shard *sh, struct wave *w)
 {
     if (w->served_n)
@@ -171,15 +161,11 @@ static void served_note(struct shard *sh, struct wave *w)
 /* Goes on from list to list until *work is used up. True: all are served. */
 static bool lists_step(struct shard *sh, struct wave *w, int32_t *work)
 {
-    for (; w->at < w->lists_n; w->at++) {
-        struct sublist *l = list_of(w);
-        while (l && l->online < l->n) {
-            if (*work <= 0)
-                return false;
-            serve(sh, w, sublist_items(l)[l->online++]->session, work);
-        }
-        if (l)
-            l->online = 0;
+    for (struct sublist *l; (l = subs_walk_list(&w->walk, &sh->subs, w->p.m.topic));) {
+        if (*work <= 0)
+            return false;
+        for (struct subscription *sub; *work > 0 && (sub = subs_walk_next(l));)
+            serve(sh, w, sub->session, work);
     }
     return true;
 }
@@ -190,22 +176,12 @@ static void wave_view(struct shard *sh, struct wave *w)
     publication_encode_anew(&w->p);
 }
 
-static void wave_begin(struct shard *sh, struct wave *w)
-{
-    enum topic_verdict verdict;
-    const struct match *match = subs_match(&sh->subs, w->p.m.topic, &verdict);
-    w->has_begun = true;
-    w->lists_n = match ? match->local_n : 0;
-    w->lists = w->lists_n ? mem_dup(match->local, w->lists_n * sizeof *match->local) : NULL;
-    w->served = w->handoff ? mem_alloc(PIECE * sizeof *w->served) : NULL;
-}
-
 /* True: it is done. */
 static bool wave_step(struct shard *sh, struct wave *w, int32_t *work)
 {
     wave_view(sh, w);
-    if (!w->has_begun)
-        wave_begin(sh, w);
+    if (w->handoff && !w->served)
+        w->served = mem_alloc(PIECE * sizeof *w->served);
     sh->handoff_taking = w->handoff;
     bool is_done = lists_step(sh, w, work);
     sh->handoff_taking = 0;
@@ -260,7 +236,7 @@ static uint32_t number_take(struct shard *sh)
     struct session *s;
     if (ws->number >= WAVE_NUMBER_MAX && list_is_empty(&ws->messages)) {
         while ((s = ptrtab_next(&sh->sessions, &at)))
-            s->wave = 0;
+            s->wave = s->partition ? s->wave : 0;
         ws->number = 0;
     }
     return ++ws->number;
@@ -423,7 +399,7 @@ void waves_fini(struct shard *sh)
         struct wave *w = container_of(l, struct wave, link);
         pending_drop(w->p.pending);
         msg_unref(w->p.msg);
-        free(w->lists);
+        subs_walk_fini(&w->walk);
         free(w->served);
         free(w);
     }

@@ -261,6 +261,7 @@ static struct world_timers timers_draw(uint64_t dice)
     t.piece_bytes = one_of(&dice, (const uint32_t[]){0, 12, 20, 32000});
     t.outbox_memory_bytes = one_of(&dice, (const uint32_t[]){1, 400, 2000, 4 << 20});
     t.journal_cost = one_of(&dice, (const uint32_t[]){0, 16 << 10, 256 << 10, 16 << 20});
+    t.slice_size = one_of(&dice, (const uint32_t[]){0, 0, 1, 3});
     return t;
 }
 

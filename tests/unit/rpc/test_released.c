@@ -66,6 +66,7 @@ static void features_keep_their_bits(void **state)
                                         [15] = RPC_FEATURE_JOB_KEYS,
                                         [16] = RPC_FEATURE_FORMAT_2,
                                         [17] = RPC_FEATURE_RIGHTS,
+                                        [18] = RPC_FEATURE_SLICES,
                                         [20] = RPC_FEATURE_RETAINED_SNAPSHOT,
                                         [21] = RPC_FEATURE_FORMAT_3};
     (void)state;

@@ -56,6 +56,11 @@ static void routes_and_streams_pin(void)
     PIN(HEAD("02", "05", "02", "10") U64("03") U64("04"), route_changes, .partition = 5, .announcement = 2,
         .group_id = 3, .time_ms = 4);
     PIN(HEAD("03", "05", "02", "00"), routes_ack, .partition = 5, .announcement = 2);
+    PIN(HEAD("2f", "05", "02", "19") U64("06") U64("03") U64("04") "61", routes_digest,
+        .changes = {5, 2, 3, 4, a}, .digest = 6);
+    PIN(HEAD("30", "05", "02", "00"), routes_fetch, .partition = 5, .announcement = 2);
+    PIN(HEAD("31", "05", "02", "11") U64("03") U64("04") "61", routes_page, 5, 2, 3, 4, a);
+    PIN(HEAD("32", "05", "02", "11") U64("03") U64("04") "61", routes_end, 5, 2, 3, 4, a);
     PIN(HEAD("04", "00", "02", "21") LEAD U64("03") U64("04"), stream_open, .to = lead, .source_epoch = 2,
         .source = 3, .incarnation = 4);
     PIN(HEAD("04", "01", "02", "10") U64("03") U64("04"), stream_open, .is_for_node = true, .source_epoch = 2,

@@ -7,6 +7,7 @@
 #include "node/core/backlog/member.h"
 #include "node/core/access/owner.h"
 #include "node/core/deliver.h"
+#include "node/core/partition/broadcast.h"
 #include "node/core/partition/import/import_piece.h"
 #include "node/core/partition/proto_bytes.h"
 #include "node/core/partition/tunnel.pb-c.h"
@@ -233,6 +234,7 @@ static enum import_result piece_take(struct intake *t)
     const bool is_begun = t->mark.session && t->mark.stamp == t->piece->stamp;
     if (is_begun ? !t->session || t->session->number != t->mark.session : !session_begin(t))
         return IMPORT_REFUSED;
+    broadcasts_catch_up(t->session);
     messages_take(t);
     if (t->piece->has_subscriptions && !t->mark.has_subscriptions)
         subscriptions_take(t);

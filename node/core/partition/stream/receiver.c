@@ -5,6 +5,7 @@
 
 #include "node/core/deliver.h"
 #include "node/core/envelope.h"
+#include "node/core/partition/broadcast.h"
 #include "node/core/partition/stream/receipts.h"
 #include "node/core/publication.h"
 #include "node/core/session/pending.h"

@@ -3,6 +3,7 @@
 #include "node/core/partition/stream/sender.h"
 
 #include "node/core/conn.h"
+#include "node/core/partition/broadcast.h"
 #include "node/core/partition/message.h"
 #include "node/core/partition/shared_filters.h"
 #include "node/core/note.h"
@@ -61,6 +62,12 @@ static bool needs_outbox(const struct source *s, const struct publication *p, co
            (p->m.qos && to->partitions & (outage->is_local | outage->is_unknown));
 }
 
+/* The sessions of a closing partition may still publish as they go, but nothing of that is acknowledged. */
+static bool source_is_closed(const struct source *s)
+{
+    return s->partition && !partition_is_serving(s->partition);
+}
+
 void stream_publish(struct shard *sh, struct publication *p, const struct destinations *to,
                     const struct pick *pick)
 {
@@ -70,7 +77,7 @@ void stream_publish(struct shard *sh, struct publication *p, const struct destin
     for (uint64_t peers = to->peers; peers; peers &= peers - 1)
         if (sh->partitions->links[__builtin_ctzll(peers)].state == PEER_LINK_DEAD)
             left.peers &= ~(peers & -peers);
-    if (!left.partitions && !left.peers && !left.is_here)
+    if ((!left.partitions && !left.peers && !left.is_here) || source_is_closed(s))
         return;
     const enum reason refusal = refusal_of(s, p);
     if (refusal != RC_SUCCESS) {
@@ -90,6 +97,8 @@ void stream_move(struct source *s, struct publication *p, const struct destinati
                  const struct pick *pick)
 {
     struct destinations left = *to;
+    if (source_is_closed(s))
+        return;
     if (s->partition)
         deliver_at_home(s->partition, p, &left, pick);
     if (left.partitions || left.peers || left.is_here)

@@ -54,6 +54,9 @@ struct tunnel {
     struct conn conn;
     struct endpoint end;
     struct partition *partition;
+    struct list link;      /* in the partition's tunnels or tunnels_broken */
+    struct list busy_link; /* in its tunnels_busy */
+    uint64_t generation;   /* of the link to the edge */
     struct listener_copy *listener;
     struct list input;           /* packets that wait while reading is paused */
     const struct bytes *verdict; /* on the packet that is being read; NULL: the edge has made none */

@@ -9,6 +9,7 @@
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
 #include "node/core/envelope.h"
+#include "node/core/partition/slices.h"
 #include "node/core/partition/tunnel/hello.h"
 #include "node/core/partition/stream/sender.h"
 #include "node/core/session/pending.h"
@@ -37,6 +38,8 @@ void tunnel_drop(struct tunnel *t)
     list_each_safe (l, &t->input)
         free(container_of(l, struct tunnel_input, link));
     endpoint_close(&sh->partitions->tunnels, &t->end);
+    list_del(&t->link);
+    list_del(&t->busy_link);
     listener_copy_release(t->listener);
     free(t);
 }
@@ -50,37 +53,64 @@ static void tunnel_break(struct tunnel *t)
         tunnel_drop(t);
 }
 
-void tunnels_on_break(struct shard *sh, uint32_t peer)
+void tunnels_init(struct partition *p)
 {
-    list_each_safe (l, &sh->partitions->tunnels.all) {
-        struct tunnel *t = container_of(l, struct tunnel, end.link);
+    for (uint32_t peer = 0; peer < LINKS; peer++)
+        list_init(&p->tunnels[peer]);
+    list_init(&p->tunnels_broken);
+    list_init(&p->tunnels_busy);
+}
+
+/* Such a tunnel passes no packets while it waits to be dropped. */
+static bool tunnel_is_broken(const struct tunnel *t)
+{
+    return t->generation != t->conn.shard->partitions->links[t->end.peer].generation ||
+           t->partition->failure != OK;
+}
+
+void tunnels_on_break(struct partition *p, uint32_t peer)
+{
+    list_splice(&p->tunnels_broken, &p->tunnels[peer]);
+}
+
+bool tunnels_drop_broken(struct partition *p, int32_t *work)
+{
+    struct shard *sh = p->shard;
+    for (struct list *l; *work > 0 && (l = list_pop(&p->tunnels_broken)); --*work) {
+        struct tunnel *t = container_of(l, struct tunnel, link);
         struct session *s = t->conn.session;
-        if (t->end.peer != peer)
-            continue;
+        const uint32_t peer = t->end.peer;
         tunnel_break(t);
         if (s && s->awaits_edge)
             wheel_set(&sh->session_wheel, &s->timer, tunnel_grace_end(sh->partitions, peer, sh->now_ms));
     }
+    if (list_is_empty(&p->tunnels_broken))
+        return true;
+    slice_request(sh, p->lead.partition);
+    return false;
 }
 
-void tunnels_drop(struct partition *p)
+static bool tunnel_is_busy(const struct tunnel *t)
 {
-    list_each_safe (l, &p->shard->partitions->tunnels.all) {
-        struct tunnel *t = container_of(l, struct tunnel, end.link);
-        if (t->partition == p)
-            tunnel_break(t);
-    }
+    const struct conn *c = &t->conn;
+    return t->is_closing || !list_is_empty(&t->input) || (c->ackq && c->ackq->n) ||
+           (!outbuf_is_empty(&c->out) && !c->write_blocked);
+}
+
+/* A tunnel becomes busy only by a packet from its edge, or when it is dirty. */
+static void tunnel_busy_update(struct tunnel *t)
+{
+    if (!tunnel_is_busy(t))
+        list_del(&t->busy_link);
+    else if (list_is_empty(&t->busy_link))
+        list_push(&t->partition->tunnels_busy, &t->busy_link);
 }
 
 bool tunnels_are_drained(const struct partition *p)
 {
-    list_each (l, &p->shard->partitions->tunnels.all) {
-        const struct tunnel *t = container_of(l, struct tunnel, end.link);
-        const struct conn *c = &t->conn;
-        if (t->partition == p && (t->is_closing || !list_is_empty(&t->input) || (c->ackq && c->ackq->n) ||
-                                  (!outbuf_is_empty(&c->out) && !c->write_blocked)))
+    list_each (l, &p->tunnels_busy)
+        if (tunnel_is_busy(container_of(l, struct tunnel, busy_link)))
             return false;
-    }
     return true;
 }
 
@@ -240,10 +270,10 @@ static void input_feed(struct tunnel *t)
         conn_on_lost(&t->conn, (enum conn_end)t->conn_end);
 }
 
-void tunnels_resume(struct shard *sh)
+void tunnels_resume(struct partition *p)
 {
-    list_each (l, &sh->partitions->tunnels.all)
-        conn_mark_dirty(&container_of(l, struct tunnel, end.link)->conn);
+    list_each (l, &p->tunnels_busy)
+        conn_mark_dirty(&container_of(l, struct tunnel, busy_link)->conn);
 }
 
 void tunnels_on_room(struct partition *p)
@@ -251,7 +281,7 @@ void tunnels_on_room(struct partition *p)
     if (!p->is_room_awaited || !source_has_room(&p->source))
         return;
     p->is_room_awaited = false;
-    tunnels_resume(p->shard);
+    tunnels_resume(p);
 }
 
 static void input_take(struct tunnel *t, const struct message_judged *m)
@@ -308,7 +338,7 @@ void tunnel_on_message(struct shard *sh, const struct shard_message *m)
 {
     struct endpoint *e = endpoint_find(&sh->partitions->tunnels, m);
     struct tunnel *t = e ? container_of(e, struct tunnel, end) : NULL;
-    if (!t) {
+    if (!t || tunnel_is_broken(t)) {
         if (m->kind != MESSAGE_EDGE_RESET && m->kind != MESSAGE_SYNCED)
             REPLY(sh, m, leader_reset, .is_unused = false);
     } else if (m->kind == MESSAGE_EDGE_RESET) {
@@ -329,13 +359,14 @@ void tunnel_on_message(struct shard *sh, const struct shard_message *m)
             on_withheld(&t->conn, (uint16_t)m->withheld.packet_id);
     } else {
         input_take(t, m->kind == MESSAGE_JUDGED ? &m->judged : &(struct message_judged){.packet = m->packet});
+        tunnel_busy_update(t);
     }
 }
 
 void tunnel_on_dirty(struct tunnel *t)
 {
     struct conn *c = &t->conn;
-    if (t->is_closing || t->partition->failure != OK)
+    if (t->is_closing || tunnel_is_broken(t))
         return;
     input_feed(t);
     if (t->partition->failure != OK)
@@ -344,4 +375,5 @@ void tunnel_on_dirty(struct tunnel *t)
         tunnel_finish(t, MESSAGE_CLOSE);
     else if (!c->out_held)
         out_flush(t);
+    tunnel_busy_update(t);
 }

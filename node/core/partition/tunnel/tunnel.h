@@ -21,13 +21,16 @@ void tunnel_on_message(struct shard *sh, const struct shard_message *m);
 void tunnel_on_dirty(struct tunnel *t);
 
 /* Goes on with the packets that wait. */
-void tunnels_resume(struct shard *sh);
+void tunnels_resume(struct partition *p);
 /* The same if messages wait for room in the partition, and it has room again. */
 void tunnels_on_room(struct partition *p);
 
-/* Drops the tunnels over a link, or into a partition. Their connections do not end, and nobody is told. */
-void tunnels_on_break(struct shard *sh, uint32_t peer);
-void tunnels_drop(struct partition *p);
+void tunnels_init(struct partition *p);
+/* The tunnels over this link are broken, because its generation has changed or the partition closes. */
+void tunnels_on_break(struct partition *p, uint32_t peer);
+/* Drops broken tunnels until *work is used up, and then asks for another slice. Their connections do not end,
+ * and nobody is told. True: none is left. */
+bool tunnels_drop_broken(struct partition *p, int32_t *work);
 
 /* Whether the partition has read and answered all packets of its clients. A slow reader is not waited for. */
 bool tunnels_are_drained(const struct partition *p);

@@ -145,6 +145,9 @@ static struct tunnel *tunnel_new(struct partition *p, const struct hello *hello,
     }
     t->conn.rx_ms -= hello->waited_ms; /* when the CONNECT came to the edge */
     p->source.tunnels++;
+    t->generation = p->shard->partitions->links[m->peer].generation;
+    list_push(&p->tunnels[m->peer], &t->link);
+    list_push(&p->tunnels_busy, &t->busy_link);
     endpoint_accept(&p->shard->partitions->tunnels, &t->end, m);
     p->shard->connecting = hello->client_id;
     TELL(p->shard, tunnel_opened, .conn = &t->conn, .client_id = hello->client_id);
