@@ -62,24 +62,20 @@ static void source_show(struct api_call *c)
     api_reply(c, 200, source_of(c));
 }
 
-static bool source_is_as_wanted(const struct api_call *c)
-{
-    return acl_has_made(c->env->conf.acl_file) == json_bool(c->body, "enable", true);
-}
-
-static void source_verify(struct api_call *c)
-{
-    if (!source_is_as_wanted(c))
-        api_fail(c, 400, "UPDATE_FAILED",
-                 "The built-in ACL stays in force beside the ACL file: see authorization.built_in_database.");
-}
-
+/* EMQX lets no_match decide while the source is off, but a node without an ACL allows everything. So this
+ * call never turns the switch off. */
 static void source_put(struct api_call *c)
 {
-    if (source_is_as_wanted(c))
+    const bool is_wanted = json_bool(c->body, "enable", true);
+    if (acl_has_made(c->env->conf.acl_file) == is_wanted)
         api_reply(c, 204, NULL);
+    else if (is_wanted)
+        switch_call_run(c, SWITCH_AUTHORIZATION, NULL);
     else
-        switch_call_run(c, SWITCH_AUTHORIZATION, source_verify);
+        api_fail(c, 400, "UPDATE_FAILED",
+                 "The built-in ACL stays on, because without an ACL every client may do everything. Leave "
+                 "this call out: you can delete and add entries while the ACL is on. To switch it off, use "
+                 "PUT /api/v5/device_switches/authorization.");
 }
 
 /* ---- looking -------------------------------------------------------------------------------------- */
@@ -269,7 +265,8 @@ API_SHAPE(source_shape, "device_rules_source", API_HAS("type", STRING, "built_in
           API_HAS("enable", BOOL, "These ACL entries are asked (authorization.built_in_database)"));
 API_SHAPE(source_body, "device_rules_source_change",
           API_HAS_WORD("type", "built_in_database", "built_in_database"),
-          API_MAY("enable", BOOL, "true by default"), API_MAY("max_rules", ANY, "Ignored"));
+          API_MAY("enable", BOOL, "true by default; false is refused while the ACL is on"),
+          API_MAY("max_rules", ANY, "Ignored"));
 API_SHAPE(user_shape, "device_rules_of_user", API_HAS("username", STRING, "User name"), RULES);
 API_SHAPE(client_shape, "device_rules_of_client", API_HAS("clientid", STRING, "Client id"), RULES);
 API_SHAPE(all_shape, "device_rules_of_all", RULES);
@@ -298,11 +295,11 @@ static const struct api_field clients_query[] = {
 const struct api_route api_routes_device_rules[] = {
     {ROUTE(GET, "", VIEWER, sources), .answer = API_LIST, .shape = &source_shape,
      .summary = "Where the ACL is kept, besides the file"},
-    {ROUTE(POST, "", ADMIN, source_put), SOURCE_BODY, .summary = "Switch the built-in ACL on or off"},
+    {ROUTE(POST, "", ADMIN, source_put), SOURCE_BODY, .summary = "Switch the built-in ACL on"},
     {ROUTE(GET, "/built_in_database", VIEWER, source_show), .answer = API_ONE, .shape = &source_shape,
      .summary = "Whether the built-in ACL is in force"},
     {ROUTE(PUT, "/built_in_database", ADMIN, source_put), SOURCE_BODY,
-     .summary = "Switch the built-in ACL on or off"},
+     .summary = "Switch the built-in ACL on"},
     {ROUTE(DELETE, "/built_in_database/rules", ADMIN, purge),
      .summary = "Delete every entry of the built-in ACL"},
     {ROUTE(GET, RULES_PATH "users", VIEWER, users), .query = users_query, .answer = API_PAGE,
