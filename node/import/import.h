@@ -179,7 +179,7 @@ bool import_is_blank(struct bytes text);
 IMPORT_PRINTF(3, 4) void import_note_add(struct import *i, struct import_place place, const char *fmt, ...);
 /* A note with "CHECK", about something that the files do not show. */
 IMPORT_PRINTF(3, 4) void import_remind(struct import *i, struct import_place place, const char *fmt, ...);
-/* A note that is printed behind the others, with "MORE MAY COME IN". */
+/* A note with "MORE MAY COME IN". While there is one, the importer does not advise to switch. */
 IMPORT_PRINTF(3, 4) void import_widen(struct import *i, struct import_place place, const char *fmt, ...);
 /* A note of the last section, "WILL NOT WORK". While there is one, the importer does not advise to switch. */
 IMPORT_PRINTF(3, 4) void import_break(struct import *i, struct import_place place, const char *fmt, ...);

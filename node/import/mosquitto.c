@@ -168,6 +168,18 @@ static void methods_settle(const struct mosquitto *m)
             l->made->methods = "password_file, built_in_database";
 }
 
+/* go-auth's HTTP server may allow a subscription and deny some of its messages. Covey would deliver all. */
+static void http_subscriptions_deny(const struct mosquitto *m, const char *on)
+{
+    import_acl_add(m->i, &(struct import_acl_entry){.who = "all", .on = on, .action = "subscribe"});
+    import_break(
+        m->i, m->go_auth->at,
+        "acl.conf denies the subscriptions that the HTTP server decided, because Covey does not ask it about "
+        "each delivery (acc 1); if the server allows every message of a subscription that it allows, delete "
+        "the line \"deny all%s%s subscribe\"; otherwise run go-auth as a plugin; see docs/guide/plugins.md",
+        on ? " on " : "", on ? on : "");
+}
+
 static void acl_take(const struct mosquitto *m, const struct access *a, const char *on)
 {
     struct import *i = m->i;
@@ -177,6 +189,8 @@ static void acl_take(const struct mosquitto *m, const struct access *a, const ch
         mosquitto_dynsec_acl(i, a, on);
     if (a->acl)
         mosquitto_acl(i, a, on);
+    if (a->go_auth && import_get(i, "authorization.http.url"))
+        http_subscriptions_deny(m, on);
     i->has_acl |= a->go_auth != NULL; /* what no source allows is denied */
     struct import_acl_entry rest = {.who = "all", .on = on, .action = "all"};
     rest.allows = a->go_auth ? m->backends.allows_all : on && !a->plugin && !a->dynsec && !a->acl;

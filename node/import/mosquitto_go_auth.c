@@ -221,10 +221,6 @@ static void http_backend_acl_set(const struct backend *b)
                *why;
     http_backend_set(b, "authorization.http", "aclcheck_uri");
     import_set(i, key, "%s", i->fit(i->ctx, key, ttl, false, &why) ? ttl : "30s");
-    import_widen(i, b->plugin->at,
-                 "Covey asks the HTTP server about subscriptions, but not about each delivery (acc 1); if "
-                 "the server allows a subscription and denies some of its messages, run go-auth as a plugin; "
-                 "see docs/guide/plugins.md");
 }
 
 static const char *http_backend_take(const struct backend *b)

@@ -216,7 +216,7 @@ class OfMosquitto(Written):
         said = self.of("clientid_prefixes a\nlog_type error\nlog_type warning\nlog_dest stdout\n\nlog_timestamp true\npid_file /x\n")
         self.assertEqual(said.count("Covey logs"), 1)
         self.assertIn("m.conf:2: log_type, log_dest and log_timestamp are left out (also lines 3-4, 6); ", said)
-        self.assertIn(f"m.conf:1: {WIDER}", said.splitlines()[-1])
+        self.assertIn(f"m.conf:1: {WIDER}", said.splitlines()[-2])
 
     def test_no_line_is_lost_among_many_notes(self) -> None:
         said = self.of("password_file users\nclientid_prefixes a\nallow_anonymous false\n", users="".join(f"u{n}:plain\n" for n in range(1500)))

@@ -5,7 +5,9 @@ import hashlib
 import hmac
 import json
 import os
+import re
 import time
+from pathlib import Path
 from typing import Any
 
 import yaml
@@ -153,9 +155,15 @@ class GoAuth(Written):
             "per_listener_settings true\nlistener {other} 127.0.0.1\nallow_anonymous true\nacl_file acl\nlistener {port} 127.0.0.1\n"
             f"{self.PLUGIN}http\n{self.HTTP}auth_opt_http_port {server.port}\nauth_opt_http_params_mode form\nauth_opt_http_response_mode text\n")},
             {"acl": "topic read a\n"})
-        self.assertIn(ADVICE, self.said)
-        self.assertIn("not about each delivery", self.widenings())
+        self.assertNotIn(ADVICE, self.said)
+        process = self.start_covey()
+        self.client(who("anna")).subscribe("yes", expect=[DENIED])
+        process.kill()
+        process.wait()
+        denial, = re.findall(f'{BROKEN}: .*each delivery.*delete the line "(.*?)"', self.said)
+        Path(self.new, "acl.conf").write_text(self.made("acl.conf").replace(f"{denial}\n", ""), encoding="utf-8")
         self.start_covey()
+        self.client(who("anna")).subscribe(["yes", "no"], expect=[0, DENIED])
         self.assertEqual([self.may_publish(who(name), topic) for name in ("anna", "boss") for topic in ("yes", "no")], [True, False, True, True])
         self.assertEqual([self.comes_in(who("anna", "other")), self.comes_in({}), self.may_publish(who("boss"), "yes", other=True)], [False] * 3)
 

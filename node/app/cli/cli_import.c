@@ -372,10 +372,10 @@ static void next_say(const struct job *j, const char *file)
         printf("covey --config %s start\n", file);
 }
 
-static bool will_break(const struct import *i)
+static bool has_obstacles(const struct import *i)
 {
     for (size_t n = 0; n < i->notes_n; n++)
-        if (i->notes[n].kind == IMPORT_NOTES_BREAKING)
+        if (i->notes[n].kind == IMPORT_NOTES_WIDENING || i->notes[n].kind == IMPORT_NOTES_BREAKING)
             return true;
     return false;
 }
@@ -399,11 +399,11 @@ static int result_report(const struct cli *cli, struct job *j)
         config_libraries_check(import_get(i, "user_sources"), import_get(i, "rule_engine.connectors"),
                                on_library_needed, i);
     notes_print(i, IMPORT_NOTES_REMINDING);
-    if (status == 0 && !will_break(i))
+    if (status == 0 && !has_obstacles(i))
         next_say(j, file);
     notes_print(i, IMPORT_NOTES_WIDENING);
     notes_print(i, IMPORT_NOTES_BREAKING);
-    if (will_break(i))
+    if (has_obstacles(i))
         printf("Do not switch yet. The notes above say what to do about each of these lines.\n");
     return status;
 }
