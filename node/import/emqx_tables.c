@@ -3,6 +3,8 @@
 #include "node/import/mnesia.h"
 #include "proto/base/check.h"
 
+#include <stdlib.h>
+
 /* The tables in the data export of EMQX 5: the users and the ACL of the built-in database, and bans. */
 
 /* "" for what is no text. */
@@ -35,8 +37,12 @@ static void table_ban_take(struct emqx *e, const struct term *record)
 {
     const struct term *key = term_member(record, 1), *who = term_member(key, 1);
     const char *name = cell_text(e->i, who);
-    for (const struct term *t = term_member(who, 4) ? NULL : term_member(who, 0); t; t = t->next)
-        name = import_text(e->i, "%s%s%s", name, cell_text(e->i, t), t->next ? "." : "");
+    const bool is_ipv6 = term_member(who, 4) != NULL;
+    for (const struct term *t = term_member(who, 0); t && !term_member(who, 8); t = t->next)
+        name = import_text(e->i, is_ipv6 ? "%s%lx%s" : "%s%lu%s", name, strtoul(cell_text(e->i, t), NULL, 10),
+                           !t->next  ? ""
+                           : is_ipv6 ? ":"
+                                     : ".");
     emqx_ban_take(e, record->at, cell_text(e->i, term_member(key, 0)), name);
 }
 
