@@ -375,6 +375,7 @@ struct told_tunnel_opened {
 
 struct told_session_ended {
     struct session *session;
+    const char *reason; /* "expired", "discarded", or the word for the end of its connection */
     const char *why;
     uint32_t lost; /* messages that waited in it */
 };

@@ -36,7 +36,10 @@ static const struct web_hook_event {
     {"session_subscribed", "session_subscribed",
      OF_FILTER ", " OF_OPTIONS ", is_new AS opts.is_new, map_new() AS opts.sub_props", NULL},
     {"session_unsubscribed", "session_unsubscribed", OF_FILTER, NULL},
-    {"message_publish", NULL, "clientid AS from_client_id, username AS from_username, " OF_MESSAGE,
+    {"session_terminated", "session_terminated", OF_CLIENT ", reason",
+     "is not sent when an operator deletes a persistent session"},
+    {"message_publish", NULL,
+     "coalesce(clientid, api_clientid()) AS from_client_id, username AS from_username, " OF_MESSAGE,
      "is not sent for a payload that is not UTF-8, unless the encoding is base64"},
     {"message_delivered", "message_delivered", OF_DELIVERY,
      "has the time of the delivery as ts, and no publisher for a message that was queued"},
@@ -54,6 +57,8 @@ static const char *web_hook_sql(struct import *i, const struct web_hook_event *e
     if (!event->source)
         return import_text(i, "%s FROM \"%s\"", sql, filter ? filter : "#");
     sql = import_text(i, "%s FROM \"$events/%s\"", sql, event->source);
+    if (strcmp(event->name, "session_terminated") == 0) /* EMQX has other events for these reasons */
+        return import_text(i, "%s WHERE reason <> 'discarded' AND reason <> 'takenover'", sql);
     if (filter && strstr(event->fields, "topic"))
         return import_text(i, "%s WHERE topic =~ '%s'", sql, filter);
     return is_message ? import_text(i, "%s WHERE NOT (topic =~ '$SYS/#')", sql) : sql;

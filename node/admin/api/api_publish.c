@@ -18,6 +18,7 @@
 struct sending {
     struct api_call *call;
     struct message message;
+    const char *client_id; /* in the call's body; NULL: none */
     uint32_t receivers;
     enum reason code;
     uint8_t id[16];
@@ -78,7 +79,10 @@ static void publish(struct shard *sh, struct sending *s, struct publication *p)
         return;
     COUNT(sh, MESSAGES_RECEIVED);
     sh->counters.v[C_MESSAGES_QOS0_RECEIVED + p->m.qos]++;
+    sh->api_message = p;
+    sh->api_client = s->client_id;
     publication_route(sh, p, match);
+    sh->api_message = NULL;
     s->receivers = p->receivers;
     s->code = p->failed ? (enum reason)p->failed : RC_SUCCESS;
 }
@@ -156,9 +160,8 @@ static bool bulk_finish(struct api_call *c)
 
 /* ---- starting ------------------------------------------------------------------------------------- */
 
-static uint32_t home_of(const struct api_call *c, const json_t *body)
+static uint32_t home_of(const struct api_call *c, const char *id)
 {
-    const char *id = json_str(body, "clientid");
     return node_home(c->env->conf.node, bytes_str(id ? id : "api"));
 }
 
@@ -169,6 +172,7 @@ static bool all_read(struct api_call *c, struct sendings *all, const json_t *bod
     for (size_t i = 0; i < all->n; i++) {
         struct sending *s = &all->v[i];
         s->call = c;
+        s->client_id = json_str(json_array_get(bodies, i), "clientid");
         if (message_read(&s->message, json_array_get(bodies, i), c->env, &why))
             continue;
         api_fail(c, 400, "BAD_REQUEST", "%.*s", (int)why.n, why.p);
@@ -193,7 +197,7 @@ static void send_all(struct api_call *c, const json_t *bodies, bool (*finish)(st
     for (size_t i = 0; i < all->n; i++) {
         message_id_make(all->v[i].id);
         offload_expect(c->api->offload);
-        io_call(c->env->conf.io, home_of(c, json_array_get(bodies, i)), send_call, &all->v[i]);
+        io_call(c->env->conf.io, home_of(c, all->v[i].client_id), send_call, &all->v[i]);
     }
 }
 

@@ -74,13 +74,13 @@ static uint32_t pendings_release(struct session *s, struct ring *r)
     return lost;
 }
 
-static void end_note(struct session *s, uint32_t lost)
+static void end_note(struct session *s, const char *reason, uint32_t lost)
 {
     const char *why = !s->expiry_s         ? "It ended with its connection: its expiry is 0"
                       : session_is_over(s) ? "Its Session Expiry Interval has passed"
                                            : "It was discarded: by a clean start, or an operator";
     s->shard->counters.v[C_DROPPED_SESSION_END] += lost;
-    TELL(s->shard, session_ended, .session = s, .why = why, .lost = lost);
+    TELL(s->shard, session_ended, .session = s, .reason = reason, .why = why, .lost = lost);
 }
 
 /* Takes the session's subscriptions and records away. Returns how many messages it had yet to send. */
@@ -121,7 +121,7 @@ void session_report_loss(struct session *s)
     session_forget_loss(s);
 }
 
-void session_end(struct session *s)
+static void session_end_for(struct session *s, const char *reason)
 {
     CHECK(s->conn == NULL);
     broadcasts_catch_up(s); /* so that they count as dropped */
@@ -130,8 +130,13 @@ void session_end(struct session *s)
     const uint32_t of_bridge = client_id_is_bridge(session_id(s)) ? bridge_queue_on_end(s) : 0;
     const uint32_t lost = session_clear(s);
     COUNT(s->shard, SESSION_TERMINATED);
-    end_note(s, of_bridge ? of_bridge : lost);
+    end_note(s, reason, of_bridge ? of_bridge : lost);
     session_remove(s);
+}
+
+void session_end(struct session *s)
+{
+    session_end_for(s, session_is_over(s) ? "expired" : "discarded");
 }
 
 void session_end_imported(struct session *s)
@@ -232,13 +237,13 @@ void session_suspend(struct session *s)
 }
 
 /* What follows from the end of its connection. */
-static void session_go_offline(struct session *s)
+static void session_go_offline(struct session *s, const char *reason)
 {
     if (s->will && (s->will->delay_s == 0 || s->expiry_s == 0)) /* [MQTT-3.1.2-8] */
         will_publish(s);
     if (s->expiry_s == 0 || /* [MQTT-4.1.0-2] */
         (client_id_is_bridge(session_id(s)) && bridge_queue_on_offline(s))) {
-        session_end(s);
+        session_end_for(s, reason);
         return;
     }
     persist_session(s);
@@ -256,7 +261,7 @@ void session_detach(struct session *s, const struct conn *c)
     session_unlink(s);
     TELL(s->shard, disconnected, .session = s, .conn = c, .connected_ms = connected_ms);
     reviews_on_detach(s, c);
-    session_go_offline(s);
+    session_go_offline(s, conn_end_word((enum conn_end)c->end));
 }
 
 void session_give_up_edge(struct session *s)
@@ -266,7 +271,7 @@ void session_give_up_edge(struct session *s)
     COUNT(s->shard, CLIENT_LOST);
     TELL(s->shard, connection_lost, .session = s);
     reviews_on_edge_lost(s);
-    session_go_offline(s);
+    session_go_offline(s, CONN_LOST_WORD);
 }
 
 /* QoS 2 messages whose PUBREL never came: their ids become free again. */

@@ -285,6 +285,7 @@ static void __attribute__((noinline)) message_fields_make(struct dispatch *w)
         engine_id(e, wall_ms, id);
     fields_add_message(w->fields, m->m, m->is_dup, id, wall_ms, w->wants);
     dispatch_begin(w, e, w->fields, name, wall_ms, w->random);
+    w->env.api_client = m->api_client;
     w->metadata[1].value.i = 1 + (m->hops > m->hops_before ? m->hops : m->hops_before);
     w->eval.is_outlined = w->input.is_outlined && !w->input.is_by_shape;
     w->eval.has_outline = w->input.has_outline;

@@ -63,7 +63,8 @@ struct engine_message {
     struct event_client from;
     bool is_dup;
     uint32_t hops;
-    uint32_t hops_before; /* hops through the rules of other brokers, as the message reports them */
+    uint32_t hops_before;   /* hops through the rules of other brokers, as the message reports them */
+    const char *api_client; /* the client id in a call of the HTTP API; NULL: none */
 };
 /* Evaluates the rules for a published message. `filters` has the ids of the n filters of the rule set that
  * match its topic. */

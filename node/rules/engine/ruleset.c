@@ -21,6 +21,7 @@ const char *rule_event_name(enum rule_event_type k)
         [ON_CLIENT_CHECK_AUTHN_COMPLETE] = "client.check_authn_complete",
         [ON_SESSION_SUBSCRIBED] = "session.subscribed",
         [ON_SESSION_UNSUBSCRIBED] = "session.unsubscribed",
+        [ON_SESSION_TERMINATED] = "session.terminated",
         [ON_ALARM_ACTIVATED] = "alarm.activated",
         [ON_ALARM_DEACTIVATED] = "alarm.deactivated",
     };

@@ -132,6 +132,18 @@ static void on_connection_lost(struct shard *sh, const struct told_connection_lo
     emit(sh, ON_CLIENT_DISCONNECTED, &f, 0);
 }
 
+static void on_session_ended(struct shard *sh, const struct told_session_ended *t)
+{
+    if (t->session->is_backlog)
+        return;
+    struct event_fields f = begin(sh, ON_SESSION_TERMINATED);
+    struct event_client who = rules_client(t->session, NULL);
+    fields_add_text(&f, "clientid", who.id);
+    fields_add_text(&f, "username", who.username);
+    add_text(&f, "reason", t->reason);
+    emit(sh, ON_SESSION_TERMINATED, &f, 0);
+}
+
 static void on_authenticated(struct shard *sh, const struct told_authenticated *t)
 {
     struct event_fields f = begin(sh, ON_CLIENT_CHECK_AUTHN_COMPLETE);
@@ -273,6 +285,7 @@ void rules_listen(struct shard *sh, uint32_t events)
     LISTEN(disconnected, on_disconnected, BIT(CLIENT_DISCONNECTED));
     LISTEN(connection_lost, on_connection_lost, BIT(CLIENT_DISCONNECTED));
     sh->reports_losses = events & BIT(CLIENT_DISCONNECTED);
+    LISTEN(session_ended, on_session_ended, BIT(SESSION_TERMINATED));
     LISTEN(authenticated, on_authenticated, BIT(CLIENT_CHECK_AUTHN_COMPLETE));
     LISTEN(subscribed, on_subscribed, BIT(SESSION_SUBSCRIBED));
     LISTEN(unsubscribed, on_unsubscribed, BIT(SESSION_UNSUBSCRIBED));

@@ -143,6 +143,7 @@ static void on_watched(struct shard *sh, const struct told_watched *t)
     struct publication *p = t->message;
     struct engine_message m = {.m = &p->m,
                                .from = rules_client(p->by, p->conn),
+                               .api_client = p == sh->api_message ? sh->api_client : NULL,
                                .is_dup = p->raw.n && p->raw.p[0] >> 3 & 1,
                                .hops = publication_hops(p->origin),
                                .hops_before = rules_hops_before(p->m.props)};

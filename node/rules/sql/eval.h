@@ -17,6 +17,7 @@ struct rule_env {
     uint64_t now_ns;              /* Unix time */
     uint64_t random;              /* state of the generator: not 0, and seeded anew for each message */
     const struct rule_host *host; /* host.h; if NULL, the local zone is UTC and there is no other, nor jq */
+    const char *api_client;       /* for api_clientid(); NULL: none */
 };
 
 static inline uint64_t rule_env_random(struct rule_env *w)

@@ -2,10 +2,11 @@
 #include "node/rules/sql/events.h"
 
 /* Fields that several events have; node/rules/engine/shard_events.c fills them. */
-#define WHO                                                                              \
-    "\"clientid\":[\"sensor-17\",\"client id\"],\"username\":[\"plant\",\"user name\"]," \
-    "\"peerhost\":[\"192.0.2.10\",\"address of the client\"],"                           \
-    "\"peername\":[\"192.0.2.10:50312\",\"address and port of the client\"],"            \
+#define NAMES "\"clientid\":[\"sensor-17\",\"client id\"],\"username\":[\"plant\",\"user name\"],"
+#define WHO                                                                   \
+    NAMES                                                                     \
+    "\"peerhost\":[\"192.0.2.10\",\"address of the client\"],"                \
+    "\"peername\":[\"192.0.2.10:50312\",\"address and port of the client\"]," \
     "\"client_attrs\":[{},\"attributes of the client\"],"
 #define FROM                                                            \
     "\"from_clientid\":[\"sensor-17\",\"client id of the publisher\"]," \
@@ -80,6 +81,10 @@ const struct rule_event_kind rule_event_kinds[] = {
     {"session.unsubscribed", "$events/session_unsubscribed", "Unsubscribed", "已取消订阅",
      "a client has unsubscribed", "客户端取消了订阅", "{\"topic\":[\"plant/#\",\"topic filter\"]," WHO ALL,
      "SELECT clientid, topic FROM \"$events/session_unsubscribed\""},
+    {"session.terminated", "$events/session_terminated", "Session ended", "会话结束",
+     "the session of a client has ended", "客户端的会话已结束",
+     "{" NAMES "\"reason\":[\"expired\",\"expired, discarded, or why its connection ended\"]," ALL,
+     "SELECT clientid, reason FROM \"$events/session_terminated\" WHERE reason = 'expired'"},
     {"client.check_authz_complete", "$events/client_check_authz_complete", "Authorization checked",
      "授权检查完成", "whether a client may publish or subscribe has been checked",
      "客户端的发布或订阅权限已检查",

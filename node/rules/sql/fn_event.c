@@ -19,6 +19,15 @@ FIELD(flags, "flags")
 FIELD(msgid, "id")
 FIELD(peerhost, "peerhost")
 
+/* It is no field, so that the results of SELECT * stay as they were released. */
+static bool api_clientid(struct eval *e, const struct value *args, uint32_t n, struct value *out)
+{
+    (void)args;
+    (void)n;
+    *out = e->env->api_client ? value_text(bytes_str(e->env->api_client)) : value_undefined();
+    return true;
+}
+
 static bool topic(struct eval *e, const struct value *args, uint32_t n, struct value *out)
 {
     struct value all = eval_field(e, bytes_str("topic"));
@@ -58,6 +67,7 @@ static bool flag(struct eval *e, const struct value *args, uint32_t n, struct va
 const struct rule_function functions_event[] = {
     {"topic", ";i", topic, "the topic, or its n-th level, counted from 1"},
     {"clientid", "", clientid, "the client id of the publisher"},
+    {"api_clientid", "", api_clientid, "the clientid that a publish by the HTTP API has given"},
     {"username", "", username, "the user name of the publisher"},
     {"payload", ";t", payload, "the payload, or the value at a path such as 'a.b' in it"},
     {"qos", "", qos, "the QoS of the message"},
