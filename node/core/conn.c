@@ -7,6 +7,7 @@
 #include "node/core/shard_i.h"
 #include "proto/mqtt/packet.h"
 #include "proto/base/mem.h"
+#include "proto/mqtt/props.h"
 
 #include <stdlib.h>
 
@@ -131,14 +132,59 @@ void conn_mark_dirty(struct conn *c)
         list_push(&c->shard->dirty, &c->dirty_link);
 }
 
-void conn_sent(struct conn *c, uint32_t n)
+/* Whether a PUBACK, PUBREC, SUBACK or UNSUBACK has a reason code of failure. */
+static bool ack_has_failure(const struct conn *c, struct bytes packet)
 {
+    enum { BARE_ACK_N = 4 }; /* the header and the packet id */
+    if (likely(packet.n <= BARE_ACK_N))
+        return false;
+    struct cursor at = cursor_of(bytes_of(packet.p + 1, packet.n - 1));
+    struct bytes skipped;
+    uint32_t n;
+    uint8_t code;
+    if (!cursor_varint(&at, &n) || !cursor_bytes(&at, 2, &skipped))
+        return false;
+    if (packet.p[0] >> 4 < PACKET_SUBACK)
+        return cursor_u8(&at, &code) && code >= RC_UNSPECIFIED_ERROR;
+    if (c->version == MQTT_V5 && !(cursor_varint(&at, &n) && cursor_bytes(&at, n, &skipped)))
+        return false;
+    while (cursor_u8(&at, &code))
+        if (code >= RC_UNSPECIFIED_ERROR)
+            return true;
+    return false;
+}
+
+/* Reads the encoded packet, because an edge has nothing else of what its leader sends. */
+static void ack_count(const struct conn *c, struct bytes packet)
+{
+    static const struct {
+        uint8_t sent, failed; /* enum counter; 0: none */
+    } counters[PACKET_AUTH + 1] = {
+        [PACKET_PUBACK] = {C_PUBACK_SENT, C_PUBLISH_ERROR},
+        [PACKET_PUBREC] = {C_PUBREC_SENT, C_PUBLISH_ERROR},
+        [PACKET_PUBREL] = {C_PUBREL_SENT, 0},
+        [PACKET_PUBCOMP] = {C_PUBCOMP_SENT, 0},
+        [PACKET_SUBACK] = {C_SUBACK_SENT, C_SUBSCRIBE_ERROR},
+        [PACKET_UNSUBACK] = {C_UNSUBACK_SENT, C_UNSUBSCRIBE_ERROR},
+        [PACKET_PINGRESP] = {C_PINGRESP_SENT, 0},
+    };
+    const unsigned type = packet.n ? packet.p[0] >> 4u : 0;
+    if (counters[type].sent)
+        c->shard->counters.v[counters[type].sent]++;
+    if (counters[type].failed && ack_has_failure(c, packet))
+        c->shard->counters.v[counters[type].failed]++;
+}
+
+void conn_sent(struct conn *c, struct bytes packet)
+{
+    const uint32_t n = packet.n;
     struct shard *sh = c->shard;
     c->send_packets++;
     c->send_bytes += n;
     if (likely(!c->is_delegated)) {
         sh->counters.v[C_BYTES_SENT] += n;
         COUNT(sh, PACKETS_SENT);
+        ack_count(c, packet);
     }
     TELL(sh, packet_out, .conn = c, .n = n);
     conn_mark_dirty(c);
@@ -146,8 +192,9 @@ void conn_sent(struct conn *c, uint32_t n)
 
 void conn_pingresp(struct conn *c)
 {
-    outbuf_commit(&c->out, encode_pingresp(outbuf_reserve(&c->out, &c->shard->outpool, 2)));
-    conn_sent(c, 2); /* [MQTT-3.12.4-1] */
+    uint8_t *b = outbuf_reserve(&c->out, &c->shard->outpool, 2);
+    outbuf_commit(&c->out, encode_pingresp(b));
+    conn_sent(c, bytes_of(b, 2)); /* [MQTT-3.12.4-1] */
 }
 
 void conn_receive_give(struct conn *c)

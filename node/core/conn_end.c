@@ -164,7 +164,7 @@ static void disconnect_send(struct conn *c, enum reason code, const char *text, 
     uint8_t *b = outbuf_reserve(&c->out, &c->shard->outpool, ENCODE_SMALL_MAX + reference.n);
     uint8_t *e = encode_disconnect(b, code, text, reference, c->packet_size_max);
     outbuf_commit(&c->out, e);
-    conn_sent(c, (uint32_t)(e - b));
+    conn_sent(c, bytes_of(b, (size_t)(e - b)));
     COUNT(c->shard, DISCONNECT_SENT);
 }
 

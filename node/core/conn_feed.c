@@ -47,12 +47,16 @@ static inline __attribute__((always_inline)) bool dispatch(struct conn *c, uint8
         return conn_fault(c, &fault);
     switch ((enum packet_type)(f->first >> 4)) {
     case PACKET_PUBACK:
+        sh->counters.v[C_PUBACK_RECEIVED] += !c->is_tunnel;
         return on_puback(c, body, f->body_n);
     case PACKET_PUBREC:
+        sh->counters.v[C_PUBREC_RECEIVED] += !c->is_tunnel;
         return on_pubrec(c, body, f->body_n);
     case PACKET_PUBREL:
+        sh->counters.v[C_PUBREL_RECEIVED] += !c->is_tunnel;
         return on_pubrel(c, body, f->body_n);
     case PACKET_PUBCOMP:
+        sh->counters.v[C_PUBCOMP_RECEIVED] += !c->is_tunnel;
         return on_pubcomp(c, body, f->body_n);
     case PACKET_SUBSCRIBE:
         sh->counters.v[C_SUBSCRIBE_RECEIVED] += is_new && !is_judged;

@@ -10,8 +10,8 @@
 
 struct frame;
 
-/* n bytes of one packet were put into c->out: counted, and the connection is to be flushed. */
-void conn_sent(struct conn *c, uint32_t n);
+/* The packet was put into c->out: counted, and the connection is to be flushed. */
+void conn_sent(struct conn *c, struct bytes packet);
 void conn_pingresp(struct conn *c);
 /* A malformed packet or protocol error: DISCONNECT with its code for 5.0, and the end [MQTT-4.13.1-1]. */
 bool conn_fault(struct conn *c, const struct fault *f);

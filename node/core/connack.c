@@ -36,7 +36,7 @@ bool connack_send(struct conn *c, const struct connack *a)
         end = b;
     outbuf_commit(&c->out, end);
     if (end > b)
-        conn_sent(c, (uint32_t)(end - b));
+        conn_sent(c, bytes_of(b, (size_t)(end - b)));
     if (a->code == RC_SUCCESS)
         return true;
     LOG(sh->node->conf.log, LOG_INFO, "client refused peer=%s:%u code=0x%02x what=\"%s\"", c->peer.address,

@@ -5,7 +5,7 @@
 
 /* What a shard counts; plain additions by its own thread. Others read them as a copy taken on that thread.
  * The names are what ctl, $SYS and the metrics show; they follow EMQX's where one exists. Those of
- * http stand in the order of enum hook_outcome. */
+ * http stand in the order of enum hook_outcome, and PUBACK to PUBCOMP in that of enum packet_type. */
 
 #include <stdint.h>
 
@@ -24,6 +24,20 @@
     X(DISCONNECT_SENT, "packets.disconnect.sent")                        \
     X(AUTH_RECEIVED, "packets.auth.received")                            \
     X(AUTH_SENT, "packets.auth.sent")                                    \
+    X(PUBACK_RECEIVED, "packets.puback.received")                        \
+    X(PUBREC_RECEIVED, "packets.pubrec.received")                        \
+    X(PUBREL_RECEIVED, "packets.pubrel.received")                        \
+    X(PUBCOMP_RECEIVED, "packets.pubcomp.received")                      \
+    X(PUBACK_SENT, "packets.puback.sent")                                \
+    X(PUBREC_SENT, "packets.pubrec.sent")                                \
+    X(PUBREL_SENT, "packets.pubrel.sent")                                \
+    X(PUBCOMP_SENT, "packets.pubcomp.sent")                              \
+    X(SUBACK_SENT, "packets.suback.sent")                                \
+    X(UNSUBACK_SENT, "packets.unsuback.sent")                            \
+    X(PINGRESP_SENT, "packets.pingresp.sent")                            \
+    X(PUBLISH_ERROR, "packets.publish.error")                            \
+    X(SUBSCRIBE_ERROR, "packets.subscribe.error")                        \
+    X(UNSUBSCRIBE_ERROR, "packets.unsubscribe.error")                    \
     X(MESSAGES_RECEIVED, "messages.received")                            \
     X(MESSAGES_QOS0_RECEIVED, "messages.qos0.received")                  \
     X(MESSAGES_QOS1_RECEIVED, "messages.qos1.received")                  \

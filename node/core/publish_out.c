@@ -342,5 +342,5 @@ void conn_pubrel(struct conn *c, uint16_t packet_id, enum reason code)
                    code && c->problem_info ? "No message is in flight under this Packet Identifier" : NULL,
                    c->packet_size_max);
     outbuf_commit(&c->out, end);
-    conn_sent(c, (uint32_t)(end - b));
+    conn_sent(c, bytes_of(b, (size_t)(end - b)));
 }

@@ -89,8 +89,9 @@ struct subs {
     struct sublist **pages; /* lists by route id, SUBS_PAGE each; a list stays where it is */
     uint32_t lists_n;       /* ids from here on have none */
     uint64_t count;
-    struct cells *cells;  /* where the subscriptions are */
-    struct match **cache; /* buckets of four */
+    uint64_t shared_count; /* the shared subscriptions of clients; the caller counts them */
+    struct cells *cells;   /* where the subscriptions are */
+    struct match **cache;  /* buckets of four */
     uint32_t cache_mask;
     uint32_t cached;
     uint64_t cache_misses; /* since the cache last grew */

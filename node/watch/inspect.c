@@ -434,8 +434,11 @@ void inspect_totals_add(struct shard *sh, struct inspect_totals *t)
     t->online += sh->online_n;
     t->clients += sh->clients_n;
     t->sessions += sh->sessions.n - sh->backlogs_n;
-    for (uint32_t table = 0; table < SHARD_SUBS_TABLES; table++)
-        t->subscriptions += shard_subs(sh, table) ? shard_subs(sh, table)->count : 0;
+    for (uint32_t table = 0; table < SHARD_SUBS_TABLES; table++) {
+        const struct subs *subs = shard_subs(sh, table);
+        t->subscriptions += subs ? subs->count : 0;
+        t->shared_subscriptions += subs ? subs->shared_count : 0;
+    }
     t->outbox += sh->partitions ? partitions_outbox_count(sh) : 0;
     if (sh->overload.level > t->load_level)
         t->load_level = sh->overload.level;

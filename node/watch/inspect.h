@@ -210,7 +210,7 @@ struct inspect_totals {
     uint64_t online;      /* sessions with a connection */
     uint64_t clients;     /* accepted at this node, wherever their sessions are */
     uint64_t sessions;
-    uint64_t subscriptions;
+    uint64_t subscriptions, shared_subscriptions;
     uint64_t outbox;     /* messages in the outboxes of the node and its partitions */
     uint64_t load_level; /* the highest, see overload.h */
 };

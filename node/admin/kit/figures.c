@@ -218,6 +218,7 @@ static void add_peaks(struct figures *f)
         {"live_connections.count", "live_connections.max"},
         {"sessions.count", "sessions.max"},
         {"subscriptions.count", "subscriptions.max"},
+        {"subscriptions.shared.count", "subscriptions.shared.max"},
         {"topics.count", "topics.max"},
         {"retained.count", "retained.max"},
     };
@@ -239,6 +240,7 @@ void figures_gather(struct figures *f)
     stat_add(f, "sessions.count", t.t.sessions);
     stat_add(f, "disconnected_sessions.count", t.t.sessions - t.t.online);
     stat_add(f, "subscriptions.count", t.t.subscriptions);
+    stat_add(f, "subscriptions.shared.count", t.t.shared_subscriptions);
     stat_add(f, "topics.count", t.routes);
     stat_add(f, "overload_protection.level", t.t.load_level);
     if (f->replication)

@@ -100,7 +100,7 @@ static bool auth_send(struct conn *c, enum reason code)
     uint8_t *end = encode_auth(b, code, method, data, NULL, c->packet_size_max);
     outbuf_commit(&c->out, end);
     if (end > b) /* else it is as if it had been sent [MQTT-3.1.2-24] */
-        conn_sent(c, (uint32_t)(end - b));
+        conn_sent(c, bytes_of(b, (size_t)(end - b)));
     COUNT(sh, AUTH_SENT);
     return true;
 }

@@ -27,7 +27,7 @@ void suback_send(struct conn *c, enum packet_type type, uint16_t packet_id, cons
     uint8_t *end = encode_suback(p, c->version, type, packet_id, b->codes, b->n,
                                  c->problem_info ? b->text : NULL, c->packet_size_max);
     outbuf_commit(&c->out, end);
-    conn_sent(c, (uint32_t)(end - p));
+    conn_sent(c, bytes_of(p, (size_t)(end - p)));
 }
 
 static void pending_free(struct pending *p)
@@ -179,7 +179,7 @@ static void ack_write(struct conn *c, struct pending *p)
     const char *text = c->problem_info ? failure_text(p->code) : NULL;
     uint8_t *end = encode_ack(b, c->version, p->type, p->packet_id, p->code, text, c->packet_size_max);
     outbuf_commit(&c->out, end);
-    conn_sent(c, (uint32_t)(end - b));
+    conn_sent(c, bytes_of(b, (size_t)(end - b)));
 }
 
 /* Says what is ready. Nothing else comes of it: a connection to which a promise was broken ends with the
@@ -372,7 +372,7 @@ void ack_send(struct conn *c, enum packet_type type, uint16_t packet_id, enum re
     uint8_t *end =
         encode_ack(b, c->version, type, packet_id, code, c->problem_info ? text : NULL, c->packet_size_max);
     outbuf_commit(&c->out, end);
-    conn_sent(c, (uint32_t)(end - b));
+    conn_sent(c, bytes_of(b, (size_t)(end - b)));
 }
 
 static void acks_drop(const struct conn *c, const struct acks *acks)

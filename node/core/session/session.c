@@ -131,6 +131,13 @@ static void exclusives_del(struct shard *sh, struct subscription *sub)
     }
 }
 
+/* Backlogs and exclusive subscriptions have shared routes too. */
+static bool counts_as_shared(const struct session *s, const struct subscription *sub)
+{
+    return route_is_shared(sub->route) && !s->is_backlog &&
+           !topic_group_is_exclusive(route_group(sub->route));
+}
+
 struct subscription *session_sub_add(struct session *s, const struct topic_filter *f)
 {
     struct subscription *sub = subs_add(session_subs(s), s, f);
@@ -138,6 +145,7 @@ struct subscription *session_sub_add(struct session *s, const struct topic_filte
         s->subs = mem_realloc(s->subs, sizeof(struct subscription *) * (s->subs_n ? 2 * s->subs_n : 1));
     sub->index = s->subs_n;
     s->subs[s->subs_n++] = sub;
+    session_subs(s)->shared_count += counts_as_shared(s, sub);
     if (route_is_shared(sub->route)) {
         s->has_shared = 1;
         subs_member_set(session_subs(s), sub, s->conn ? SUBS_ONLINE : SUBS_OFFLINE);
@@ -160,6 +168,7 @@ void session_sub_del(struct session *s, struct subscription *sub)
     s->subs[sub->index]->index = sub->index;
     if (route_is_shared(sub->route) && topic_group_is_exclusive(route_group(sub->route)))
         exclusives_del(s->shard, sub);
+    session_subs(s)->shared_count -= counts_as_shared(s, sub);
     subs_del(session_subs(s), sub);
 }
 

@@ -157,7 +157,7 @@ static void packet_write(struct edge *e, struct bytes packet)
     struct conn *c = e->conn;
     outbuf_commit(&c->out, bytes_put(outbuf_reserve(&c->out, &e->shard->outpool, packet.n), packet));
     if (e->decides)
-        conn_sent(c, packet.n);
+        conn_sent(c, packet);
     else
         conn_mark_dirty(c);
 }

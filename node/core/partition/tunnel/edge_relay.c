@@ -183,6 +183,7 @@ static bool on_client_ack(struct edge *e, struct bytes packet, const struct fram
     enum packet_type type = (enum packet_type)(f->first >> 4);
     struct fault fault;
     struct ack a;
+    e->shard->counters.v[C_PUBACK_RECEIVED + (type - PACKET_PUBACK)]++;
     if (!decode_ack(type, packet.p + f->header_n, f->body_n, e->conn->version, &a, &fault))
         return conn_fault(e->conn, &fault);
     if (type == PACKET_PUBREL) {
