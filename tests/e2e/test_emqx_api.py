@@ -10,7 +10,7 @@ from typing import Any
 
 from api import PASSWORD, Answer, Api, ApiCase, ApiClusterCase, part
 from harness import broker, environment, scratch, until
-from wire import SESSION_EXPIRY
+from wire import PINGRESP, SESSION_EXPIRY, pingreq
 
 OK = {"code": 0}
 PERSISTENT = [(SESSION_EXPIRY, 600)]
@@ -154,7 +154,7 @@ class Version4(ApiCase):
         v4("DELETE /clients/leaver")
         old, new = series(Api(v4.api.port), "/api/v4/emqx_prometheus?type=prometheus"), series(node.open, "/api/v5/prometheus/stats")
         wanted = {"connections_count": 1, "connections_max": 2, "packets_connect": 2, "messages_qos1_received": 3, "messages_dropped": 2,
-                  "delivery_dropped": 1, "delivery_dropped_no_local": 1, "cluster_nodes_running": 1, "packets_puback_sent": None}
+                  "delivery_dropped": 1, "delivery_dropped_no_local": 1, "cluster_nodes_running": 1, "packets_puback_sent": 3}
         for found in (old, new):
             self.assertEqual({name: found.get(name) for name in wanted}, wanted)
         self.assertEqual([("session_takeovered" in found, "session_takenover" in found) for found in (old, new)], [(True, False), (False, True)])
@@ -165,6 +165,56 @@ class Version4(ApiCase):
 
 
 class ThreeNodes(ApiClusterCase):
+    def test_acknowledgements_count_once_at_the_node_of_the_client(self) -> None:
+        nodes, api = self.api_cluster(with_http=(0,))
+        nodes.await_state("safe")
+        v4 = BackEnd(api, api.port)
+        clients = [self.connected(nodes[0], f"device-{i}", PERSISTENT if i else []) for i in range(7)]
+        for i, client in enumerate(clients):
+            client.subscribe([f"own/{i}", "$share/g/a", "$share/g/b"], 2)
+            client.subscribe(["fine", "$exclusive/off"], expect=[0, 0x8F])
+            client.unsubscribe("$share/g/b")
+            client.publish("$SYS/x", qos=1, expect=(0x87, 0x90))
+            for qos in (1, 2):
+                client.publish(f"own/{i}", qos=qos)
+                client.recv_publish(timeout=30)
+            client.send(pingreq())
+            client.wait(PINGRESP)
+        each = {f"{ack}.{way}": 1 for ack in ("puback", "pubrec", "pubrel", "pubcomp") for way in ("sent", "received")}
+        each |= {"puback.sent": 2, "suback.sent": 2, "unsuback.sent": 1, "pingresp.sent": 1, "publish.error": 1, "subscribe.error": 1, "unsubscribe.error": 0}
+        rows = {row["node"]: row["metrics"] for row in v4("GET /metrics")["data"]}
+        self.assertEqual({name: [rows[nodes.name(i)][f"packets.{name}"] for i in range(3)] for name in each},
+                         {name: [n * len(clients), 0, 0] for name, n in each.items()})
+
+        def shared() -> int:
+            return sum(row["stats"]["subscriptions.shared.count"] for row in v4("GET /stats")["data"])
+        self.assertEqual(shared(), len(clients))
+        nodes[2].kill()
+        for client in clients:
+            client.timeout = 60
+            client.subscribe("$share/g/c")
+        until(lambda: shared() == 2 * len(clients), 60, nodes.log)
+
+    def test_rules_see_the_end_of_a_session_and_the_publisher_of_a_call(self) -> None:
+        nodes, api = self.api_cluster(with_http=(0,))
+        nodes.await_state("safe")
+        watcher = self.connected(nodes[0], "watcher")
+        watcher.subscribe("seen")
+        for sql in ('SELECT clientid, reason FROM "$events/session_terminated"', 'SELECT clientid, api_clientid() AS caller FROM "t"'):
+            api.post("/rules", {"sql": sql, "actions": [{"function": "republish", "args": {"topic": "seen", "payload": "${.}", "qos": 0}}]})
+
+        def seen() -> Any:
+            return json.loads(watcher.recv_publish(timeout=30).payload)
+        BackEnd(api, api.port)("POST /mqtt/publish", {"topic": "t", "payload": "on", "clientid": "shop"})
+        self.assertEqual(seen(), {"clientid": None, "caller": "shop"})
+        self.connected(nodes[1], "brief", [(SESSION_EXPIRY, 1)]).disconnect()
+        self.assertEqual(seen(), {"clientid": "brief", "reason": "expired"})
+        self.connected(nodes[1], "c", PERSISTENT).disconnect()
+        client = self.connected(nodes[2], "c", PERSISTENT)
+        self.assertEqual(seen(), {"clientid": "c", "reason": "discarded"})
+        client.disconnect(0, [(SESSION_EXPIRY, 0)])
+        self.assertEqual(seen(), {"clientid": "c", "reason": "normal"})
+
     def test_a_back_end_reaches_persistent_clients_across_a_failover(self) -> None:
         nodes, api = self.api_cluster(with_http=(0,))
         nodes.await_state("safe")
@@ -209,7 +259,8 @@ class Version5(ApiCase):
         self.connected(node, connect={"username": "nobody", "password": b"p", "expect": 0x86})
 
     def test_a_script_replaces_the_acl(self) -> None:
-        api = self.api_node().api
+        node = self.api_node()
+        api = node.api
         rules = [{"permission": "allow", "action": "all", "topic": "t"}]
         self.assertEqual(api.post(f"{SOURCE}/rules/clients", [{"clientid": f"c{i}", "rules": rules} for i in range(10000)]).status, 204)
         for path in ("users/u", "all"):
@@ -217,10 +268,15 @@ class Version5(ApiCase):
         self.assertEqual(api.delete(f"{SOURCE}/rules").status, 204)
         self.assertEqual([api.get(f"{SOURCE}/rules/{kind}").data["data"] for kind in ("clients", "users")], [[], []])
         self.assertEqual(api.get(f"{SOURCE}/rules/all").data, {"rules": []})
-        for enable in (True, True, False):
+        for enable in (False, True, True):
             source = {"type": "built_in_database", "enable": enable}
             self.assertEqual(api.put(SOURCE, source).status, 204)
             self.assertEqual(api.get(SOURCE).data, source)
+        for call, path in ((api.put, SOURCE), (api.post, "/authorization/sources")):
+            self.refused(call(path, {**source, "enable": False}), 400, "UPDATE_FAILED", "The built-in ACL stays on")
+        self.connected(node).subscribe("t", expect=[0x87])
+        self.assertEqual(api.put("/device_switches/authorization", {"enable": False}).status, 204)
+        self.connected(node).subscribe("t", expect=[0])
 
     def test_a_subscription_that_the_acl_does_not_allow(self) -> None:
         path = os.path.join(scratch(), "acl.conf")

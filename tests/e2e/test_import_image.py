@@ -86,7 +86,8 @@ class Shipped(Image):
     def test_the_first_users_of_emqx_4(self) -> None:
         self.service({**PORTS, "ALLOW_ANONYMOUS": "false", "LOADED_PLUGINS": "emqx_auth_mnesia",
                       "AUTH__USER__1__USERNAME": "anna", "AUTH__USER__1__PASSWORD": "one"})
-        self.assertIn(ADVICE, self.said)
+        self.assertIn("data export", self.widenings())
+        self.assertEqual([text in self.said for text in (BROKEN, ADVICE, "Do not switch yet")], [False, False, True])
         self.start_covey()
         self.assertEqual([self.comes_in(who) for who in (ANNA, BOB, NOBODY)], [True, False, False])
 
@@ -114,7 +115,7 @@ class Losses(Image):
     def test_each_loss_of_emqx_4_withholds_the_advice(self) -> None:
         hook = {"WEB__HOOK__URL": self.url}
         for variables, text in (({"LOADED_PLUGINS": "emqx_sn"}, "emqx_sn"), ({**hook, "LOADED_PLUGINS": "emqx_recon"}, "the web hook"),
-                                ({**hook, "WEB__HOOK__RULE__SESSION__TERMINATED__1": '{"action": "on_session_terminated"}'}, "no such event"),
+                                ({**hook, "WEB__HOOK__RULE__SESSION__CREATED__1": '{"action": "on_session_created"}'}, "no such event"),
                                 ({**hook, "WEB__HOOK__RULE__MESSAGE__ACKED__1": '{"action": "on_message_acked", "topic": "a\' OR \'1"}'}, "its topic"),
                                 ({"AUTH__REDIS__SERVER": "127.0.0.1:1"}, "tcp:default refuses anonymous"),
                                 ({"AUTH__REDIS__SERVER": "127.0.0.1:1", "LISTENER__TCP__INTERNAL": "11883"}, "tcp:internal had no ACL")):
@@ -157,7 +158,7 @@ class BackEnd(Image):
             "client_subscribe": {**who, "topic": "t/+", "opts": options}, "client_unsubscribe": {**who, "topic": "t/+", "opts": {}},
             "session_subscribed": {**who, "topic": "t/+", "opts": {**options, "is_new": True, "sub_props": {}}},
             "session_unsubscribed": {**who, "topic": "t/+"}, "message_publish": message, "message_delivered": {**who, **message},
-            "message_acked": {**who, **message, "from_client_id": None}}
+            "message_acked": {**who, **message, "from_client_id": None}, "session_terminated": {**who, "reason": "tcp_closed"}}
         rules = {f"WEB__HOOK__RULE__{name.upper().replace('_', '__')}__1": json.dumps({"action": f"on_{name}", "topic": "t/#"}) for name in bodies}
         self.service({**PORTS, **rules, "LOADED_PLUGINS": "emqx_management | emqx_web_hook", "WEB__HOOK__URL": f"{self.url}/in?k=1",
                       "WEB__HOOK__HEADERS__X_API_KEY": "7", "NAME": "emqx", "HOST": "node1"})
@@ -186,6 +187,15 @@ class BackEnd(Image):
         self.assertIn("keep the others: environment, healthcheck, image, volumes\n", said)
         self.assertEqual(yaml.safe_load(said.split("Add these:")[1].split("\n3. ")[0])["volumes"][1:], [f"{os.path.realpath(self.new)}:/etc/covey:ro"])
         self.assertIn("docker compose up -d mqtt\n", said)
+
+    def test_the_applications_of_an_export(self) -> None:
+        apps = [{"id": name, "secret": secret, "name": name, "desc": "", "status": is_on, "expired": expiry} for name, secret, is_on, expiry in (
+            ("shop", "s1", True, "undefined"), ("off", "s2", False, "undefined"), ("trial", "s3", True, 4102444800), ("admin", "public", True, "undefined"))]
+        self.run_import("emqx", {"emqx.conf": "listener.tcp.external = 1883\nallow_anonymous = true\n",
+                                 "export.json": json.dumps({"version": "4.3", "apps": apps, "auth_mnesia": []})})
+        self.assertEqual((self.made("api-keys").splitlines()[1:], self.setting("api_key.bootstrap_file")), (["shop:s1:administrator"], "api-keys"))
+        self.assert_broken("the application trial is left out")
+        self.assertIn("the API key admin is left out", self.said)
 
     def test_the_well_known_password_is_not_carried_over(self) -> None:
         self.service({}, ports=["8081:8081"])
@@ -236,6 +246,13 @@ class ExportOfEmqx5(Image):
                                       "allow all all all/${username}", "deny all subscribe eq #", "deny all all"])
         self.start_covey()
         self.assertEqual([self.comes_in({**ANNA, **other}) for other in ({}, {"username": "eve"}, {"password": b"two"})], [True, False, False])
+
+    def test_bans_overrule_the_acl(self) -> None:
+        self.run_import("emqx", {"emqx_banned": Path(FILES, "mnesia", "emqx_banned").read_bytes(), "cluster.hocon": TWO})
+        self.assertEqual(self.acl()[:4], ["deny client c1 all", "deny address 192.0.2.7 all", "deny address 2001:db8:0:0:0:0:0:7 all", "deny user anna all"])
+        self.assertEqual((self.widenings().count("ban it again"), ADVICE in self.said), (4, False))
+        self.start_covey()
+        self.assertEqual([self.may_publish(who, "t") for who in (ANNA, BOB)], [False, True])
 
     def test_a_file_does_not_overtake_a_database(self) -> None:
         self.export('{type = built_in_database}, {type = redis, server = "127.0.0.1:1", cmd = "HGETALL a:${username}"}')
