@@ -186,6 +186,19 @@ static void conn_on_timer(struct conn *c)
         conn_timer_set(c, deadline);
 }
 
+/* Timers that fall due together take several turns. */
+static void conn_timers_run(struct shard *sh, void *unused)
+{
+    enum { TIMERS_A_TURN = 1000 };
+    struct wheel_timer *t = NULL;
+    (void)unused;
+    for (unsigned i = 0; i < TIMERS_A_TURN && (t = wheel_pop(&sh->wheel, sh->tick_ms)); i++)
+        conn_on_timer(container_of(t, struct conn, timer));
+    sh->has_late_timers = t != NULL;
+    if (t)
+        shard_call(sh, sh->number, conn_timers_run, NULL);
+}
+
 /* What a shard has put off to its next turn, where nobody carries its mail to itself. */
 static void own_mail(struct shard *sh)
 {
@@ -196,7 +209,6 @@ static void own_mail(struct shard *sh)
 
 void shard_tick(struct shard *sh)
 {
-    struct wheel_timer *t;
     own_mail(sh);
     if (sh->now_ms > sh->tick_ms + STALL_MS) /* what came meanwhile has to be read first */
         sh->patience_ms = sh->now_ms + STALL_MS;
@@ -216,8 +228,8 @@ void shard_tick(struct shard *sh)
     bans_tick(sh);
     delayed_tick(sh);
     exclusive_tick(sh);
-    while ((t = wheel_pop(&sh->wheel, sh->now_ms)))
-        conn_on_timer(container_of(t, struct conn, timer));
+    if (!sh->has_late_timers)
+        conn_timers_run(sh, NULL);
     wave_timers(sh);
     blobs_tick(sh, NULL);
     payloads_tick(&sh->payloads);

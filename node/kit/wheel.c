@@ -36,18 +36,8 @@ void wheel_stop(struct wheel_timer *t)
     list_del(&t->link);
 }
 
-/* Moves what is due in one slot to the due list; what has turns to go stays. */
-static void slot_collect(struct wheel *w, struct list *slot, uint64_t tick)
-{
-    list_each_safe (it, slot) {
-        struct wheel_timer *t = container_of(it, struct wheel_timer, link);
-        if ((t->deadline_ms + WHEEL_TICK_MS - 1) / WHEEL_TICK_MS <= tick) {
-            list_del(it);
-            list_push(&w->due, it);
-        }
-    }
-}
-
+/* A slot moves to `due` as a whole, so a caller that stops early does not pay for the timers that it leaves.
+ */
 struct wheel_timer *wheel_pop(struct wheel *w, uint64_t now_ms)
 {
     uint64_t now_tick = now_ms / WHEEL_TICK_MS;
@@ -55,13 +45,17 @@ struct wheel_timer *wheel_pop(struct wheel *w, uint64_t now_ms)
     if (now_tick > w->tick + WHEEL_SLOTS) {
         w->tick = now_tick - 1;
         for (unsigned i = 0; i < WHEEL_SLOTS; i++)
-            slot_collect(w, &w->slots[i], w->tick);
+            list_splice(&w->due, &w->slots[i]);
     }
-    while (list_is_empty(&w->due)) {
-        if (w->tick >= now_tick)
-            return NULL;
-        w->tick++;
-        slot_collect(w, &w->slots[w->tick % WHEEL_SLOTS], w->tick);
+    while (!list_is_empty(&w->due) || w->tick < now_tick) {
+        if (list_is_empty(&w->due)) {
+            list_splice(&w->due, &w->slots[++w->tick % WHEEL_SLOTS]);
+            continue;
+        }
+        struct wheel_timer *t = container_of(list_pop(&w->due), struct wheel_timer, link);
+        if (t->deadline_ms <= w->tick * WHEEL_TICK_MS)
+            return t;
+        wheel_set(w, t, t->deadline_ms); /* it has turns to go */
     }
-    return container_of(list_pop(&w->due), struct wheel_timer, link);
+    return NULL;
 }
