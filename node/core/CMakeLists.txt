@@ -83,6 +83,7 @@ covey_library(NAME node_core SOURCES
   partition/tunnel/edge.c
   partition/tunnel/edge_deliver.c
   partition/tunnel/edge_relay.c
+  partition/tunnel/edge_set.c
   partition/import/flush.c
   partition/gather.c
   partition/tunnel/hello.c

@@ -10,8 +10,6 @@
 #include "node/route/subs_walk.h"
 #include "storage/walk.h"
 
-#define BROADCAST_PREFIX "broadcast/"
-
 enum {
     MESSAGE_KEY_N = sizeof BROADCAST_PREFIX - 1 + 8,
     LIST_KEY_N = MESSAGE_KEY_N + 8,
@@ -205,10 +203,7 @@ static bool subscribers_catch_up(struct partition *to, struct publication *p, co
 /* A leader of an earlier release would not go on with a stored broadcast. */
 static bool members_read_broadcasts(const struct shard *sh)
 {
-    bool reads[LINKS];
-    for (uint32_t peer = 0; peer < LINKS; peer++)
-        reads[peer] = sh->partitions->links[peer].features & RPC_FEATURE_SLICES;
-    return links_have_all(sh, reads, UINT64_MAX);
+    return peers_store_format(&sh->node->peers) >= 3;
 }
 
 static void broadcast_store(struct partition *p, struct broadcast *b)

@@ -18,6 +18,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define BROADCAST_PREFIX "broadcast/"
+
 struct partition;
 struct pick;
 struct publication;

@@ -21,6 +21,7 @@
 #include "node/core/partition/announce.h"
 #include "node/core/partition/clock.h"
 #include "node/core/partition/tunnel/edge.h"
+#include "node/core/partition/tunnel/edge_set.h"
 #include "node/core/partition/import/flush.h"
 #include "node/core/partition/import/import_in.h"
 #include "node/core/partition/import/import_out.h"
@@ -50,7 +51,7 @@ void partitions_init(struct shard *sh)
     source_init_local(&all->local, sh);
     all->awaits_routes = all->holds_tunnels = true;
     list_init(&all->receivers_due);
-    list_init(&all->edges_waiting);
+    edges_init(sh);
     list_init(&all->listeners);
     endpoints_init(&all->send_queues);
     endpoints_init(&all->receivers);
@@ -203,6 +204,7 @@ static void on_slice(struct shard *sh, void *unused)
     s->last = (uint32_t)__builtin_ctzll(later ? later : s->due);
     s->due &= ~(1ull << s->last);
     route_sync_step(sh, s->last);
+    edges_step(sh, s->last);
     partition_step(sh, s->last);
 }
 
@@ -276,8 +278,11 @@ static void endpoints_break(struct shard *sh, uint32_t peer)
         tunnels_drop_broken(p, &work);
     }
     stream_receivers_on_break(sh, peer);
-    edges_on_break(sh, peer);
+    edges_on_break(sh);
     source_on_break(&sh->partitions->local, peer);
+    for (uint32_t i = 0; i < sh->node->conf.partitions.count; i++)
+        if (sh->partitions->loading[i])
+            source_on_break(&sh->partitions->loading[i]->source, peer);
     if (sh->groups)
         groups_on_break(sh, peer);
     importer_on_break(sh, peer);
@@ -343,7 +348,7 @@ static void on_leader(struct shard *sh, const struct leader *leader)
         edges_on_notice(sh, partition);
     else
         leader_change(sh, partition);
-    handover_note(sh, partition);
+    edges_note(sh, partition);
 }
 
 static void on_leader_mail(struct shard *sh, void *leader)

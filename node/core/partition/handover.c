@@ -8,7 +8,8 @@
 #include "node/core/partition/tunnel/tunnel.h"
 #include "node/core/shard_i.h"
 
-enum { OPENING_MS = 200 };
+/* HANDOVER_OPENING lasts longer than OPENING_MS only while tunnels keep being reopened. */
+enum { OPENING_MS = 200, OPENING_MS_MAX = 3000 };
 
 static void nodes_await(struct partition *p)
 {
@@ -86,7 +87,9 @@ void handover_tick(struct partition *p)
         return;
     if (h->stage == HANDOVER_OPENING && !h->until_ms && p->announcer.stored)
         h->until_ms = p->shard->now_ms + OPENING_MS;
-    if (h->until_ms && p->shard->now_ms >= h->until_ms)
+    const uint64_t now_ms = p->shard->now_ms;
+    if (h->until_ms && now_ms >= h->until_ms &&
+        (now_ms >= p->reopened_ms + OPENING_MS || now_ms >= p->opened_ms + OPENING_MS_MAX))
         opening_end(p);
     else
         stage_step(p);

@@ -37,6 +37,7 @@ enum {
 struct partition_load {
     struct sessions_load sessions;
     struct broadcasts_load broadcasts;
+    struct outbox_place outbox;
 };
 
 /* In STORE_META: be64 source.number. No number that is in the rows, or at a destination, is given again. */
@@ -220,7 +221,6 @@ static enum err last_rows_load(struct partition *p, struct store_reader *reader)
     enum err e = stream_marks_load(&p->marks, reader);
     e = e == OK ? imports_load(p, reader) : e;
     e = e == OK ? retained_rows_load(p, reader) : e;
-    e = e == OK ? source_load(&p->source, reader) : e;
     return e;
 }
 
@@ -270,6 +270,8 @@ static void load_step(struct partition *p)
     if (p->failure == OK && load->sessions.is_done)
         p->failure = broadcasts_load_slice(p, &load->broadcasts, &load->sessions, &work);
     if (p->failure == OK && load->broadcasts.is_done)
+        p->failure = source_load_slice(&p->source, &load->outbox, &work);
+    if (p->failure == OK && load->outbox.is_done)
         p->failure = serving_begin(p);
     if (p->failure != OK)
         resign(p);

@@ -3,8 +3,8 @@
 #define COVEY_CORE_PARTITION_SLICES_H
 
 /* Work that grows with the size of a partition is done in slices: loading it, closing it, broadcasts,
- * dropping the tunnels of a broken link, and replacing its routes. A shard runs one slice in each turn, and
- * its partitions take turns (dispatch.c). */
+ * dropping the tunnels of a broken link, visiting its edges, and replacing its routes. A shard runs one slice
+ * in each turn, and its partitions take turns (dispatch.c). */
 
 #include "node/core/partition/state.h"
 #include "node/core/shard_i.h"

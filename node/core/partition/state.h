@@ -68,7 +68,8 @@ struct handover {
 struct partition {
     struct shard *shard;
     struct leadership lead;
-    uint64_t opened_ms; /* when this leadership began */
+    uint64_t opened_ms;   /* when this leadership began */
+    uint64_t reopened_ms; /* when an edge last reopened a tunnel; 0: none has */
     struct store *rows;
     enum rows_state rows_state;
     struct store_reader *reader;
@@ -126,6 +127,18 @@ struct partition_clock {
     int64_t offset, stored;
 };
 
+/* A shard's edges of one partition, see tunnel/edge_set.h. */
+struct edge_set {
+    struct list visited, unvisited; /* by the sweep; each edge is in one of them */
+    struct list queue;              /* edges that wait to reopen their tunnels */
+    uint64_t deadline_ms;           /* none but an urgent edge has an earlier one; 0: none has any */
+    uint64_t patience_ms;           /* until then the queue counts as moving */
+    uint32_t leader_changes;
+    int32_t reopening;     /* edges in the window */
+    bool checks_deadlines; /* the sweep does */
+    bool owes_note;        /* see edges_note() */
+};
+
 struct partitions {
     struct partition *led[PARTITIONS_MAX];
     /* These serve nobody. A partition loads no session until its predecessor has finished closing. */
@@ -136,6 +149,7 @@ struct partitions {
         bool is_called;
     } slices; /* see slices.h */
     struct route_sync route_syncs[PARTITIONS_MAX];
+    struct edge_set edge_sets[PARTITIONS_MAX];
     struct leader leaders[PARTITIONS_MAX];
     struct partition_clock clocks[PARTITIONS_MAX];
     struct peer_link links[LINKS];
@@ -168,7 +182,7 @@ struct partitions {
     struct list flushes;     /* that this shard has yet to answer, see flush.h */
     struct endpoints send_queues, receivers, edges, tunnels;
     struct list receivers_due; /* with answers to send */
-    struct list edges_waiting; /* for a CONNACK, or for a leader */
+    struct list edges_waiting; /* the urgent ones, see tunnel/edge_set.h */
     struct list listeners;     /* struct listener_copy */
     /* A node that has started could send a message to a partition whose routes it does not know, but could
      * not pick a member of a shared subscription there. So tunnels wait with their messages. Other clients
@@ -190,6 +204,15 @@ static inline bool partition_is_full(const struct partition *p)
 static inline bool partition_may_skip(const struct partition *p, const struct store_reader *reader)
 {
     return p->rows_state == ROWS_REPAIRED && !store_read_has_failed(reader);
+}
+
+enum { REOPEN_PAUSE_MS = 1000 };
+
+/* Whether edges may have more tunnels in their queues (tunnel/edge_set.h), so that no client counts as lost.
+ */
+static inline bool partition_is_reopening(const struct partition *p, uint64_t now_ms)
+{
+    return p->reopened_ms && now_ms < p->reopened_ms + REOPEN_PAUSE_MS;
 }
 
 /* The largest message that partitions can store now. */

@@ -6,6 +6,7 @@
 #include "node/core/conn.h"
 #include "node/core/deliver.h"
 #include "node/core/partition/broadcast.h"
+#include "node/core/partition/state.h"
 #include "node/core/roam/claim_tell.h"
 #include "node/core/session/bridge_queue.h"
 #include "node/core/session/pending.h"
@@ -307,6 +308,10 @@ void session_on_timer(struct session *s)
     }
     if (s->conn) {
         await_rel_expire(s);
+        return;
+    }
+    if (s->awaits_edge && partition_is_reopening(session_partition(s), s->shard->now_ms)) {
+        wheel_set(&s->shard->session_wheel, &s->timer, session_partition(s)->reopened_ms + REOPEN_PAUSE_MS);
         return;
     }
     if (s->awaits_edge) {

@@ -67,6 +67,14 @@ static inline void turn(void)
     }
 }
 
+static inline void time_pass(uint64_t ms)
+{
+    for (uint64_t passed = 0; passed < ms; passed += WHEEL_TICK_MS) {
+        broker_wait(t.b, WHEEL_TICK_MS);
+        turn();
+    }
+}
+
 static inline void commit(void)
 {
     for (struct store_batch *batch; (batch = t.batch); turn()) {

@@ -3,8 +3,12 @@
  */
 #include "tests/unit/core/partition_peer.h"
 
+#include "node/admin/env.h"
+#include "node/admin/kit/ask.h"
+#include "node/backup/piece.h"
 #include "node/core/deliver.h"
 #include "node/core/partition/broadcast.h"
+#include "node/core/partition/status.h"
 #include "node/core/session/queue_disk.h"
 
 enum { CLIENTS = 8, LAST = CLIENTS };
@@ -203,9 +207,54 @@ static void messages_wait_behind_too_many_broadcasts(void **state)
 static void with_an_old_member_a_message_is_delivered_at_once(void **state)
 {
     (void)state;
-    partitions()->links[PEER].features = 0;
+    peers_set_formats(&t.b->node->peers, PEER, true, false);
     message_send("t", "a", 1);
     assert_string_equal(queue_of(LAST), "a");
+}
+
+static void an_absent_member_of_this_release_allows_broadcasts(void **state)
+{
+    (void)state;
+    t.b->node->peers.absent = 1 << (PEER + 1);
+    message_send("t", "a", 1);
+    assert_int_equal(partitions()->led[0]->broadcasts.stored_n, 1);
+}
+
+/* These two stubs let a backup ask the test's shard. */
+uint32_t io_workers(const struct io *io)
+{
+    (void)io;
+    return 1;
+}
+
+void shard_ask(struct io *io, uint32_t worker, void (*fn)(struct shard *sh, void *arg), void *arg)
+{
+    (void)io, (void)worker;
+    fn(t.b->sh, arg);
+    turn();
+}
+
+static void on_piece(void *out, struct bytes answer)
+{
+    assert_true(piece_answer_read(out, answer));
+}
+
+static void a_backup_waits_until_a_broadcast_is_in_all_queues(void **state)
+{
+    static struct replication_ops ops;
+    struct admin_env env = {.conf = {.node = t.b->node, .replication = &ops}};
+    struct piece_answer answer = {.result = PIECE_WAIT};
+    (void)state;
+    message_send("t", "a", 1);
+    for (unsigned i = 0; i < 4 * CLIENTS && answer.result == PIECE_WAIT; i++) {
+        struct text request = {0};
+        commit_one();
+        piece_request_put(&request, &(struct piece_request){.step = PIECE_DRAIN, .cursor = answer.cursor});
+        assert_true(piece_serve(&env, bytes_of(request.p, request.n), on_piece, &answer));
+        text_fini(&request);
+    }
+    assert_int_equal(answer.result, PIECE_DONE);
+    assert_int_equal(store_count(t.rows, STORE_QUEUE), CLIENTS);
 }
 
 /* ---- loading and closing ---- */
@@ -266,6 +315,63 @@ static void a_broken_tunnel_passes_nothing_until_it_is_dropped(void **state)
     turn();
     assert_false(packet_was_sent(PACKET_PUBLISH));
     assert_true(session_of(LAST)->awaits_edge);
+}
+
+static void an_outbox_loads_in_slices(void **state)
+{
+    (void)state;
+    peer_lead();
+    for (uint8_t id = 1; id <= CLIENTS; id++) {
+        const uint8_t packet[] = {PACKET_PUBLISH << 4 | 4, 5, 0, 1, 'u', 0, id};
+        PEER_SEND(packet, TUNNEL, .packet = bytes_of(packet, sizeof packet));
+    }
+    settle();
+    load_half();
+    const struct source *source = &partitions()->loading[0]->source;
+    while (partitions()->loading[0]) {
+        const uint64_t before = source->records;
+        slice_run();
+        assert_in_range(source->records, before, before + 2);
+    }
+    assert_int_equal(source->records, CLIENTS);
+}
+
+/* ---- reopening ---- */
+
+static void no_client_is_lost_while_tunnels_are_reopened(void **state)
+{
+    (void)state;
+    failover_begin();
+    settle();
+    time_pass(TUNNEL_GRACE_MS - REOPEN_PAUSE_MS);
+    for (uint64_t client = 1; client < LAST; client++) {
+        const struct bytes hello = hello_of(client, client);
+        PEER_SEND(reopen, client, .to = lead, .hello = hello);
+        free((void *)(uintptr_t)hello.p);
+        time_pass(REOPEN_PAUSE_MS / 2);
+    }
+    assert_int_equal(t.b->sh->counters.v[C_CLIENT_LOST], 0);
+    time_pass(REOPEN_PAUSE_MS);
+    assert_int_equal(t.b->sh->counters.v[C_CLIENT_LOST], 1);
+}
+
+/* ---- timers ---- */
+
+static void timers_that_fall_due_together_take_several_turns(void **state)
+{
+    static struct conn silent[2500];
+    const struct conn *last = &silent[array_len(silent) - 1];
+    (void)state;
+    for (struct conn *c = silent; c <= last; c++)
+        conn_init(c, t.b->sh, &t.b->settings, &(struct conn_peer){0});
+    t.b->mono_ms += t.b->settings.idle_timeout_ms + WHEEL_TICK_MS;
+    broker_clock_set(t.b);
+    shard_tick(t.b->sh);
+    assert_true(silent->state == CONN_CLOSING && last->state == CONN_NEW);
+    turn();
+    assert_int_equal(last->state, CONN_CLOSING);
+    for (struct conn *c = silent; c <= last; c++)
+        conn_fini(c);
 }
 
 /* ---- routes ---- */
@@ -341,10 +447,15 @@ int main(void)
         SLICES_TEST(a_session_that_ends_counts_its_broadcast_as_dropped),
         SLICES_TEST(messages_wait_behind_too_many_broadcasts),
         SLICES_TEST(with_an_old_member_a_message_is_delivered_at_once),
+        SLICES_TEST(an_absent_member_of_this_release_allows_broadcasts),
+        SLICES_TEST(a_backup_waits_until_a_broadcast_is_in_all_queues),
         SLICES_TEST(a_loading_partition_serves_nobody),
         SLICES_TEST(a_leadership_may_end_during_its_load),
         SLICES_TEST(a_closing_partition_reads_no_packet),
         SLICES_TEST(a_broken_tunnel_passes_nothing_until_it_is_dropped),
+        SLICES_TEST(an_outbox_loads_in_slices),
+        SLICES_TEST(no_client_is_lost_while_tunnels_are_reopened),
+        SLICES_TEST(timers_that_fall_due_together_take_several_turns),
         SLICES_TEST(an_equal_digest_needs_no_page),
         SLICES_TEST(pages_replace_the_routes_also_after_an_interruption),
         SLICES_TEST(the_end_of_the_pages_waits_for_a_commit),

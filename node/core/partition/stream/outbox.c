@@ -15,6 +15,7 @@ enum {
     NUMBERS_BYTES = 16,
     LOCAL_HEAD_BYTES = sizeof LOCAL_PREFIX - 1 + 1 + 8,
     KEY_BYTES_MAX = LOCAL_HEAD_BYTES + NUMBERS_BYTES,
+    BYTES_A_RECORD = 1024, /* copying so many costs about as much as loading a record */
 };
 
 size_t pick_size(const struct pick *pick)
@@ -202,19 +203,33 @@ static bool record_load(struct source *s, const uint8_t *numbers, struct bytes v
     return true;
 }
 
-static enum err partition_load(struct source *s, struct store_reader *reader, outbox_fn *fn)
+enum err outbox_load_slice(struct source *s, struct outbox_place *at, int32_t *work, outbox_fn *fn)
 {
-    struct store_walk w = {.reader = reader, .table = STORE_HANDOFF};
-    while (store_walk_next(&w))
-        if ((w.result != OK || w.key.n != NUMBERS_BYTES || !record_load(s, w.key.p, w.value, fn)) &&
-            !partition_may_skip(s->partition, reader))
-            return ERR_CORRUPT;
-    return w.result == ERR_NOTFOUND ? OK : w.result;
+    uint8_t key[KEY_BYTES_MAX];
+    const struct outbox_record last = {.number = at->number, .own = at->own};
+    struct store_walk w = {.table = STORE_HANDOFF, .behind = key_of(key, s, &last)};
+    enum err e = store_look_begin(&w.reader, s->partition->rows);
+    if (e != OK)
+        return e;
+    while (e == OK && *work > 0 && !at->is_done) {
+        at->is_done = !store_walk_next(&w);
+        if (at->is_done) {
+            e = w.result == ERR_NOTFOUND ? OK : w.result;
+        } else if (w.result == OK && w.key.n == NUMBERS_BYTES && record_load(s, w.key.p, w.value, fn)) {
+            at->number = be64_get(w.key.p);
+            at->own = be64_get(w.key.p + 8);
+            *work -= 1 + (int32_t)(w.value.n / BYTES_A_RECORD);
+        } else if (!partition_may_skip(s->partition, w.reader)) {
+            e = ERR_CORRUPT;
+        }
+    }
+    store_look_end(w.reader);
+    return e;
 }
 
 /* A source with records goes on with their incarnation, so that destinations know which they have had. After
  * a change of the number of workers it also takes the records of shards that are gone. */
-static enum err local_load(struct source *s, struct store_reader *reader, outbox_fn *fn)
+enum err outbox_load(struct source *s, struct store_reader *reader, outbox_fn *fn)
 {
     struct store_walk w = {.reader = reader, .table = STORE_META, .prefix = bytes_str(LOCAL_PREFIX)};
     struct shard *sh = s->shard;
@@ -233,9 +248,4 @@ static enum err local_load(struct source *s, struct store_reader *reader, outbox
             persist_del(sh, STORE_META, w.key);
     }
     return w.result == ERR_NOTFOUND ? OK : w.result;
-}
-
-enum err outbox_load(struct source *s, struct store_reader *reader, outbox_fn *fn)
-{
-    return s->partition ? partition_load(s, reader, fn) : local_load(s, reader, fn);
 }

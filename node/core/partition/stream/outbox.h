@@ -93,10 +93,19 @@ static inline bool outbox_is_committed(const struct source *s, const struct outb
     return s->partition ? r->batch <= s->partition->batches_stored : !r->batch || r->own <= s->stored;
 }
 
-/* Calls fn for each record, oldest first; fn takes references of its own. Dead nodes are left out. */
+/* Calls fn for each record of a local source, oldest first; fn takes references of its own. Dead nodes are
+ * left out. */
 typedef void outbox_fn(struct source *source, struct stream_message *m, const struct destinations *to,
                        struct outbox_record *r);
 MUST_USE enum err outbox_load(struct source *s, struct store_reader *reader, outbox_fn *fn);
+
+/* The last record of a partition's outbox that was loaded. Begins as zeros. */
+struct outbox_place {
+    uint64_t number, own;
+    bool is_done;
+};
+/* As outbox_load(), for the next records of a partition, until *work is used up. */
+MUST_USE enum err outbox_load_slice(struct source *s, struct outbox_place *at, int32_t *work, outbox_fn *fn);
 
 /* Reads the records for one partition again, whose references were freed while they stayed in the outbox. */
 struct outbox_cursor {

@@ -84,9 +84,14 @@ void source_init_local(struct source *s, struct shard *sh)
 enum err source_load(struct source *s, struct store_reader *reader)
 {
     const enum err e = outbox_load(s, reader, on_loaded);
-    if (!s->partition && s->bytes)
+    if (s->bytes)
         outbox_await(s, NULL);
     return e;
+}
+
+enum err source_load_slice(struct source *s, struct outbox_place *at, int32_t *work)
+{
+    return outbox_load_slice(s, at, work, on_loaded);
 }
 
 bool source_has_older(const struct source *s, uint32_t destination, uint64_t time_ms)

@@ -8,6 +8,7 @@
 #include "node/core/access/gate.h"
 #include "node/core/access/login_order.h"
 #include "node/core/conn_i.h"
+#include "node/core/partition/tunnel/edge_set.h"
 #include "node/core/partition/tunnel/hello.h"
 #include "node/core/partition/import/import_out.h"
 #include "node/core/publish_out.h"
@@ -62,10 +63,12 @@ static struct conn *conn_release(struct edge *e)
     return c;
 }
 
-static void edge_free(struct edge *e)
+void edge_free(struct edge *e)
 {
     endpoint_close(&e->shard->partitions->edges, &e->end);
     list_del(&e->wait_link);
+    list_del(&e->set_link);
+    edge_window_leave(e);
     edge_relay_fini(e);
     connect_forget(e);
     free((void *)(uintptr_t)e->hello.p);
@@ -73,12 +76,6 @@ static void edge_free(struct edge *e)
     slotmap_del(&e->shard->proxy_slots, e->proxy->slot);
     session_free(e->proxy);
     free(e);
-}
-
-static void edge_wait(struct edge *e)
-{
-    if (list_is_empty(&e->wait_link))
-        list_push(&e->shard->partitions->edges_waiting, &e->wait_link);
 }
 
 /* ---- opening a tunnel ---- */
@@ -104,15 +101,18 @@ static bool waits_for_routes(struct edge *e)
     return true;
 }
 
-static void tunnel_try(struct edge *e)
+void edge_try(struct edge *e)
 {
     struct shard *sh = e->shard;
     uint32_t peer = leader_link(sh, e->partition);
+    edge_drop_stale(e);
     if (e->end.id || waits_for_routes(e) || peer == LINKS ||
         (e->state == EDGE_ASKING && importer_holds_back(sh, session_id(e->proxy))))
         return;
     e->decides = link_has_verdicts(sh->partitions, peer);
     endpoint_connect(sh, &sh->partitions->edges, &e->end, peer, e->partition);
+    e->generation = sh->partitions->links[peer].generation;
+    e->leader_changes = edge_set_of(e)->leader_changes;
     e->credit = TUNNEL_WINDOW_BYTES;
     e->consumed = 0;
     if (e->state == EDGE_ASKING) {
@@ -145,7 +145,7 @@ static void go_local(struct edge *e)
 static void tunnel_lose(struct edge *e)
 {
     endpoint_close(&e->shard->partitions->edges, &e->end);
-    edge_wait(e);
+    edge_window_leave(e);
     if (e->state != EDGE_OPEN && e->conn) {
         e->state = EDGE_ASKING;
     } else if (e->conn) {
@@ -155,6 +155,13 @@ static void tunnel_lose(struct edge *e)
             e->deadline_ms = tunnel_grace_end(e->shard->partitions, e->end.peer, e->shard->now_ms);
         edge_pace(e);
     }
+    edge_wait(e);
+}
+
+void edge_drop_stale(struct edge *e)
+{
+    if (e->end.id && !edge_has_tunnel(e))
+        tunnel_lose(e);
 }
 
 /* Whether a client of a partition gets a local session now, without a leader's answer. */
@@ -209,12 +216,13 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
     ptrtab_add(&sh->proxies, e->proxy);
     e->proxy->slot = slotmap_add(&sh->proxy_slots, e->proxy);
     list_init(&e->wait_link);
+    list_push(&edge_set_of(e)->visited, &e->set_link);
     list_init(&e->kept);
     conn_extra_get(c)->edge = e;
     wheel_stop(&c->timer);
     edge_pace(e);
     edge_wait(e);
-    tunnel_try(e);
+    edge_try(e);
     return true;
 }
 
@@ -224,11 +232,12 @@ void edge_on_rights(struct edge *e, bool is_user_deleted)
     const struct bytes old = e->hello;
     e->hello = hello_with_rights(old, e->conn, is_user_deleted);
     free((void *)(uintptr_t)old.p);
+    edge_drop_stale(e);
     if (e->end.id && e->shard->partitions->links[e->end.peer].features & RPC_FEATURE_RIGHTS) {
         SEND(e->shard, &e->end, rights, .hello = e->hello);
     } else if (e->end.id && !is_user_deleted) {
         tunnel_lose(e);
-        tunnel_try(e);
+        edges_try(e->shard);
     }
 }
 
@@ -259,8 +268,10 @@ void edge_on_end(struct conn *c, enum conn_end end)
     } else if (e->state < EDGE_OPENING) { /* the next tunnel ends what an earlier one may have begun */
         e->state = EDGE_OPENING;
         tunnel_lose(e);
-    } else if (e->end.id) {
-        end_send(e);
+    } else {
+        if (edge_has_tunnel(e))
+            end_send(e);
+        edge_hurry(e);
     }
 }
 
@@ -344,7 +355,8 @@ static void on_packets(struct edge *e, const struct shard_message *m)
     if (e->conn && e->state == EDGE_OPENING && !is_accepted(m->packets.packets))
         return;
     e->deadline_ms = 0;
-    list_del(&e->wait_link);
+    if (!e->has_disconnect && !e->drops_will && (e->conn || e->state == EDGE_OPEN))
+        list_del(&e->wait_link);                       /* it is not urgent, or no longer with this CONNACK */
     if (e->conn && !e->decides && edge_has_waiting(e)) /* its messages would overtake those that wait */
         conn_close(e->conn, RC_SERVER_BUSY, no_leader, CONN_END_CUT_OFF);
     else
@@ -377,7 +389,9 @@ void edge_on_message(struct shard *sh, const struct shard_message *m)
 {
     struct endpoint *end = endpoint_find(&sh->partitions->edges, m);
     struct edge *e = end ? container_of(end, struct edge, end) : NULL;
-    if (!e) {
+    if (e && e->is_reopening && edge_has_tunnel(e) && m->kind != MESSAGE_LEADER_RESET)
+        edge_on_reopened(e);
+    if (!e || !edge_has_tunnel(e)) {
         if (m->kind == MESSAGE_PACKETS)
             REPLY(sh, m, edge_reset, 0);
     } else if (m->kind == MESSAGE_LEADER_RESET) {
@@ -396,47 +410,15 @@ void edge_on_message(struct shard *sh, const struct shard_message *m)
     }
 }
 
-/* ---- all edges of a shard ---- */
-
-void edges_try(struct shard *sh)
-{
-    list_each (l, &sh->partitions->edges_waiting)
-        tunnel_try(container_of(l, struct edge, wait_link));
-}
-
-void edges_on_leader(struct shard *sh, uint32_t partition)
-{
-    list_each_safe (l, &sh->partitions->edges.all) {
-        struct edge *e = container_of(l, struct edge, end.link);
-        if (e->partition == partition)
-            tunnel_lose(e);
-    }
-    edges_try(sh);
-}
-
-void edges_on_notice(struct shard *sh, uint32_t partition)
-{
-    list_each (l, &sh->partitions->edges.all) {
-        struct edge *e = container_of(l, struct edge, end.link);
-        if (e->partition == partition)
-            edge_pace(e);
-    }
-}
-
-void edges_on_break(struct shard *sh, uint32_t peer)
-{
-    list_each_safe (l, &sh->partitions->edges.all) {
-        struct edge *e = container_of(l, struct edge, end.link);
-        if (e->end.peer == peer)
-            tunnel_lose(e);
-    }
-}
+/* ---- deadlines ---- */
 
 /* Slow disks extend every wait but one: a clean start does not wait for a leader to be elected. */
 static bool is_overdue(struct edge *e)
 {
     const struct shard *sh = e->shard;
     if (!e->deadline_ms || sh->now_ms < e->deadline_ms || sh->now_ms < sh->patience_ms)
+        return false;
+    if (e->state == EDGE_OPEN && sh->now_ms < edge_set_of(e)->patience_ms)
         return false;
     if (sh->now_ms >= e->deadline_ms + peers_disk_wait_ms(&sh->node->peers))
         return true;
@@ -473,26 +455,8 @@ static bool outage_apply(struct edge *e)
     return false;
 }
 
-void edges_tick(struct shard *sh)
+void edge_tick(struct edge *e)
 {
-    struct list due, *l;
-    list_init(&due);
-    list_splice(&due, &sh->partitions->edges_waiting); /* a deadline may end other edges too */
-    while ((l = list_pop(&due))) {
-        struct edge *e = container_of(l, struct edge, wait_link);
-        edge_wait(e);
-        if (e->state == EDGE_ASKING && !outage_apply(e))
-            continue;
-        if (is_overdue(e))
-            on_deadline(e);
-    }
-    edges_try(sh);
-}
-
-void edges_fini(struct shard *sh)
-{
-    list_each_safe (l, &sh->partitions->edges_waiting)
-        edge_free(container_of(l, struct edge, wait_link));
-    list_each_safe (l, &sh->partitions->edges.all)
-        edge_free(container_of(l, struct edge, end.link));
+    if ((e->state != EDGE_ASKING || outage_apply(e)) && is_overdue(e))
+        on_deadline(e);
 }

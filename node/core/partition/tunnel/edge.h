@@ -39,15 +39,13 @@ void edge_on_rights(struct edge *e, bool is_user_deleted);
 void edge_on_end(struct conn *c, enum conn_end end);
 void edge_on_message(struct shard *sh, const struct shard_message *m);
 
-void edges_on_leader(struct shard *sh, uint32_t partition);
-/* The leader is about to resign: its clients are not read until there is a new one, see handover.h. */
-void edges_on_notice(struct shard *sh, uint32_t partition);
-void edges_on_break(struct shard *sh, uint32_t peer);
-/* Opens the tunnels that can be opened now. */
-void edges_try(struct shard *sh);
-void edges_tick(struct shard *sh);
-/* All connections have ended. */
-void edges_fini(struct shard *sh);
+/* Drops the tunnel if its leader has changed or its link has broken. */
+void edge_drop_stale(struct edge *e);
+/* Opens a tunnel if the edge needs one and can have one now. */
+void edge_try(struct edge *e);
+/* Acts on the deadline and on an outage. May free the edge. */
+void edge_tick(struct edge *e);
+void edge_free(struct edge *e);
 
 /* ---- edge_relay.c ---- */
 

@@ -8,6 +8,7 @@
 #include "node/core/envelope.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/tunnel/edge.h"
+#include "node/core/partition/tunnel/edge_set.h"
 #include "node/core/partition/tunnel/hello.h"
 #include "node/core/shard_i.h"
 #include "node/kit/pidset.h"
@@ -201,7 +202,7 @@ static bool on_client_ack(struct edge *e, struct bytes packet, const struct fram
 bool edge_relays(const struct edge *e, const struct frame *f)
 {
     if (f->first >> 4 == PACKET_PINGREQ)
-        return e->end.id && (e->has_relayed || e->pings);
+        return edge_has_tunnel(e) && (e->has_relayed || e->pings);
     return f->first >> 4 != PACKET_AUTH;
 }
 
@@ -214,6 +215,7 @@ bool edge_on_packet(struct conn *c, uint8_t *packet, const struct frame *f)
     struct fault fault;
     if (type != PACKET_PUBLISH && !frame_check(f->first, c->version, &fault))
         return conn_fault(c, &fault);
+    edge_drop_stale(e);
     e->has_disconnect |= type == PACKET_DISCONNECT;
     if (type == PACKET_PINGREQ || type == PACKET_DISCONNECT)
         c->shard->counters.v[type == PACKET_PINGREQ ? C_PINGREQ_RECEIVED : C_DISCONNECT_RECEIVED] +=
@@ -228,6 +230,8 @@ bool edge_on_packet(struct conn *c, uint8_t *packet, const struct frame *f)
         goes_on = on_client_subscribe(e, whole, f);
     else /* DISCONNECT, or a fault: either ends the connection */
         packet_keep(e, unjudged(whole), 0, 0);
+    if (type == PACKET_DISCONNECT)
+        edge_hurry(e);
     if (goes_on)
         edge_pace(e);
     return goes_on;
@@ -235,7 +239,7 @@ bool edge_on_packet(struct conn *c, uint8_t *packet, const struct frame *f)
 
 const char *edge_inject(struct edge *e, const struct message_in *m, bool is_will, uint32_t will_delay_s)
 {
-    if (!e->end.id || !e->decides)
+    if (!edge_has_tunnel(e) || !e->decides)
         return "The session has no leader now, or one of an older release";
     SEND(e->shard, &e->end, injected, .is_will = is_will, .will_delay_s = will_delay_s,
          .envelope = envelope_of(m, 0, 0, 0));

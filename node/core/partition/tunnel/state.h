@@ -18,7 +18,9 @@ enum edge_state { EDGE_ASKING, EDGE_DISCARDING, EDGE_OPENING, EDGE_OPEN, EDGE_CL
 /* The client's end of a tunnel, see edge.h. */
 struct edge {
     struct endpoint end;
-    struct list wait_link; /* in edges_waiting: it has a deadline or no tunnel */
+    struct list wait_link; /* in edges_waiting, or in the queue of its edge_set */
+    struct list set_link;  /* in that set's visited or unvisited */
+    uint64_t generation;   /* of the link, when the tunnel was opened */
     struct shard *shard;
     struct conn *conn;     /* NULL: it has ended */
     struct bytes hello;    /* owned */
@@ -27,6 +29,7 @@ struct edge {
     uint64_t replaced;     /* if was_opened: the connection that the session had before */
     uint8_t *connect;      /* the body of the CONNECT, until the CONNACK */
     uint32_t connect_n;
+    uint32_t leader_changes;  /* of its edge_set, when the tunnel was opened */
     uint64_t stamp;           /* of the claim, for a local session */
     uint64_t arrived_ms;      /* when the CONNECT came */
     uint64_t deadline_ms;     /* of the CONNACK, or of the wait for a leader; 0: none */
@@ -41,6 +44,7 @@ struct edge {
     uint32_t pings;    /* that the leader has yet to answer */
     bool has_relayed;  /* a packet, since the last of them */
     bool decides;      /* the leader of the last tunnel takes verdicts */
+    bool is_reopening; /* it has a place in the window */
     bool drops_will;
     bool has_disconnect; /* the client has sent one */
     bool was_opened;     /* a leader may have acted on the CONNECT */

@@ -6,6 +6,7 @@
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
 #include "node/core/mount.h"
+#include "node/core/partition/slices.h"
 #include "node/core/partition/tunnel/hello.h"
 #include "node/core/partition/tunnel/tunnel.h"
 #include "node/core/publish_out.h"
@@ -80,6 +81,7 @@ static void reopen(struct tunnel *t, struct session *s, const struct hello *hell
                    const struct message_reopen *h)
 {
     struct conn *c = &t->conn;
+    t->partition->reopened_ms = c->shard->now_ms;
     if (!s || s->connection != hello->connection || (!s->conn && !s->awaits_edge)) {
         bool is_taken_over = s && s->connection != hello->connection;
         conn_suspend(c);
@@ -101,6 +103,8 @@ static void reopen(struct tunnel *t, struct session *s, const struct hello *hell
         queue_hand_over(s, h);
     retained_hand_over(c, h->subscribes);
     conn_on_writable(c);
+    /* The states of more than a slice of sessions do not gather, because one turn seals them all. */
+    t->partition->persist.urgent |= t->partition->persist.touched >= (uint32_t)slice_size(c->shard);
     c->out_waits = 1; /* the edge hears at once that the tunnel is open */
     conn_mark_dirty(c);
 }
