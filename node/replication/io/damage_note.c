@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/replication/io/damage_note.h"
 
+#include "node/core/partition/broadcast.h"
 #include "node/replication/io/file_loan.h"
 #include "proto/base/clock.h"
 #include "proto/record/record.h"
@@ -17,6 +18,8 @@ static const char *kind_of(const struct multiraft_damage *d)
         [STORE_PIECES] = "large_payload"};
     if (!d->key.n)
         return "page";
+    if (d->table == STORE_META && bytes_starts(d->key, bytes_str(BROADCAST_PREFIX)))
+        return "broadcast";
     return d->table < STORE_TABLES && kinds[d->table] ? kinds[d->table] : "partition_state";
 }
 
