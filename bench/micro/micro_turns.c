@@ -5,29 +5,34 @@
  *     micro_turns DIR [SESSIONS [FILTERS]]   the longest turn of each phase, in processor time; 625,000
  *                                            sessions, and 16 times as many filters; 0 leaves a part out
  *
- * Three nodes of one shard each run in this thread. The program plays the clients' edges and the replicated
- * store, and their time does not count. DIR must be new, and gets the stores. */
+ * Four nodes of one shard each run in this thread, and one of them is the edge of all clients. The program
+ * plays the sockets, a publishing node and the replicated store, and their time does not count. DIR must be
+ * new, and gets the stores. */
 
 #include "node/admin/kit/heap.h"
 #include "node/core/partition/dispatch.h"
 #include "node/core/partition/partition.h"
 #include "node/core/partition/slices.h"
-#include "node/core/partition/tunnel/hello.h"
+#include "node/core/partition/message.h"
+#include "proto/mqtt/packet.h"
 
 #include <sodium.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <time.h>
 
 enum {
-    NODES = 3,
-    EDGE = NODES,       /* the peer number of the clients' node */
+    NODES = 4,
+    EDGE = 3,           /* the clients' node */
+    PUBLISHER = NODES,  /* the peer number of the node that broadcasts */
     INPUT_A_TURN = 500, /* clients that connect, or filters that are added */
     PAYLOAD_BYTES = 64,
     STREAM = 1,
 };
 
 static const struct settings settings = {.listener = "tcp:bench",
+                                         .anonymous_allowed = true,
                                          .packet_size_max = 1 << 20,
                                          .client_id_bytes_max = 100,
                                          .qos_max = 2,
@@ -47,8 +52,11 @@ static struct {
     struct leadership lead;
     struct store *rows;
     struct store_batch *batch; /* submitted */
-    struct buffer frame;       /* from the edge */
-    uint64_t packets[16];      /* that the clients have got in this phase, by type */
+    struct buffer frame;       /* from the publisher */
+    struct conn *clients;
+    uint32_t connected;   /* clients that have sent their CONNECT */
+    uint32_t generation;  /* of the newest link */
+    uint64_t packets[16]; /* that the clients have got in this phase, by type */
     uint64_t now_ms, turns;
     double longest_ms, sum_ms;
 } bench;
@@ -94,15 +102,52 @@ static void frame_post(uint32_t from, uint32_t to, struct bytes body)
     mailbag_push(&bench.inboxes[to], MAIL_TO_CLUSTER, &(struct mail){.kind = MAIL_FRAME, .arg = f});
 }
 
-static void packets_count(struct bytes body)
+static uint8_t *text_put(uint8_t *at, const char *text)
 {
-    struct shard_message m;
+    return bytes_put(be16_put(at, (uint16_t)strlen(text)), bytes_str(text));
+}
+
+static uint8_t *name_put(uint8_t *at, const struct conn *c)
+{
+    char name[32];
+    snprintf(name, sizeof name, "device-%td", c - bench.clients);
+    return text_put(at, name);
+}
+
+static void client_send(struct conn *c, uint8_t *packet, const uint8_t *end)
+{
+    const size_t n = (size_t)(end - packet);
+    packet[1] = (uint8_t)(n - 2);
+    CHECK(conn_feed(c, packet, n) == n);
+}
+
+/* To its own name, and to `all`. */
+static void client_subscribe(struct conn *c)
+{
+    uint8_t packet[64] = {PACKET_SUBSCRIBE << 4 | 2}, *at = name_put(be16_put(packet + 2, 1), c);
+    *at++ = 1;
+    at = text_put(at, "all");
+    *at++ = 1;
+    client_send(c, packet, at);
+}
+
+static void client_read(struct conn *c)
+{
+    uint8_t in[1024];
+    size_t n = 0;
     struct frame f;
-    for (struct cursor c = cursor_of(body); message_take(&c, &m) && message_decode(&m);) {
-        const struct bytes all = m.kind == MESSAGE_PACKETS ? m.packets.packets : bytes_str("");
-        for (size_t at = 0; frame_peek(all.p + at, all.n - at, &f) == FRAME_OK; at += f.header_n + f.body_n)
-            bench.packets[f.first >> 4]++;
+    CHECK(outbuf_bytes(&c->out) <= sizeof in);
+    for (struct iovec iov; outbuf_iov(&c->out, &iov, 1) > 0; n += iov.iov_len) {
+        memcpy(in + n, iov.iov_base, iov.iov_len);
+        outbuf_consume(&c->out, &c->shard->outpool, iov.iov_len);
     }
+    for (size_t at = 0; frame_peek(in + at, n - at, &f) == FRAME_OK; at += f.header_n + f.body_n) {
+        bench.packets[f.first >> 4]++;
+        if (f.first >> 4 == PACKET_CONNACK)
+            client_subscribe(c);
+    }
+    if (c->state == CONN_CLOSING)
+        conn_fini(c);
 }
 
 static void frames_carry(uint32_t from)
@@ -110,9 +155,7 @@ static void frames_carry(uint32_t from)
     struct mailbag *bag = shard_outbox_take(bench.shards[from], MAIL_TO_CLUSTER);
     for (uint32_t i = 0; bag && i < bag->n; i++) {
         const struct shard_frame *f = bag->items[i].kind == MAIL_FRAME ? bag->items[i].arg : NULL;
-        if (f && f->peer == EDGE)
-            packets_count(bytes_of(f->body, f->n));
-        else if (f)
+        if (f && f->peer != PUBLISHER)
             frame_post(from, f->peer, bytes_of(f->body, f->n));
     }
     if (bag)
@@ -124,7 +167,8 @@ static bool turn_run(uint32_t node)
 {
     struct shard *sh = bench.shards[node];
     struct mailbag *const bags[] = {bench.inboxes[node], shard_outbox_take(sh, 0)};
-    if (!bags[0] && !bags[1])
+    const bool ticks = bench.now_ms >= sh->tick_ms + WHEEL_TICK_MS;
+    if (!bags[0] && !bags[1] && !ticks)
         return false;
     bench.inboxes[node] = NULL;
     const double began_ms = processor_ms();
@@ -132,9 +176,10 @@ static bool turn_run(uint32_t node)
     for (unsigned i = 0; i < array_len(bags); i++)
         if (bags[i])
             shard_on_mail(sh, bags[i]);
-    if (bench.now_ms >= sh->tick_ms + WHEEL_TICK_MS)
+    if (ticks)
         shard_tick(sh);
-    CHECK(!shard_dirty_take(sh));
+    for (struct conn *c; (c = shard_dirty_take(sh));)
+        client_read(c);
     turn_count(began_ms);
     frames_carry(node);
     return true;
@@ -161,6 +206,17 @@ static void on_close(struct shard *sh, void *lead)
     partition_close(sh, lead);
 }
 
+static void on_hand_over(struct shard *sh, void *lead)
+{
+    partition_hand_over(sh, lead);
+}
+
+static void on_resign(void *ctx, const struct leadership *lead, enum err cause)
+{
+    (void)ctx, (void)lead;
+    CHECK(cause == OK);
+}
+
 static void batch_commit(void)
 {
     const struct store_batch *batch = bench.batch;
@@ -171,11 +227,9 @@ static void batch_commit(void)
     call_post(bench.leader, on_stored, &bench.lead);
 }
 
-/* Sends the edge's frame, and runs turns until all nodes rest. */
+/* Runs turns until all nodes rest. */
 static void nodes_run(void)
 {
-    frame_post(EDGE, bench.leader, buffer_bytes(&bench.frame));
-    buffer_reset(&bench.frame);
     for (bool has_work = true; has_work; bench.now_ms++) {
         has_work = false;
         for (uint32_t node = 0; node < NODES; node++)
@@ -185,15 +239,22 @@ static void nodes_run(void)
     }
 }
 
-static void nodes_link(uint32_t a, uint32_t b)
+static void nodes_wait(uint64_t ms)
 {
+    for (const uint64_t end_ms = bench.now_ms + ms; bench.now_ms < end_ms;)
+        nodes_run();
+}
+
+static void nodes_link(uint32_t a, uint32_t b, enum peer_link_state state)
+{
+    bench.generation++;
     for (unsigned side = 0; side < 2; side++) {
         const uint32_t peer = side ? a : b;
         const struct peer_link link = {.peer = peer,
-                                       .state = PEER_LINK_UP,
+                                       .state = state,
                                        .member = peer + 1,
                                        .features = RPC_FEATURES,
-                                       .generation = 1};
+                                       .generation = bench.generation};
         call_post(side ? b : a, partitions_on_link, mem_dup(&link, sizeof link));
     }
 }
@@ -225,54 +286,16 @@ static bool has_leader_and_routes(uint32_t node)
 
 /* ---- clients ---- */
 
-static uint8_t *text_put(uint8_t *at, const char *text)
+/* The next clients connect with MQTT 3.1.1, for persistent sessions. */
+static void on_clients(struct shard *sh, void *unused)
 {
-    return bytes_put(be16_put(at, (uint16_t)strlen(text)), bytes_str(text));
-}
-
-/* Of a persistent client of MQTT 3.1.1; from malloc(). */
-static struct bytes hello_of(const char *name, uint64_t id)
-{
-    uint8_t body[64];
-    struct connect k;
-    struct fault fault;
-    const uint8_t *end = text_put(bytes_put(text_put(body, "MQTT"), bytes_of("\x04\x00\x00\x00", 4)), name);
-    const struct bytes whole = bytes_of(body, (size_t)(end - body));
-    CHECK(decode_connect(body, whole.n, &k, &fault));
-    return hello_new(&(struct conn){.shard = bench.shards[0], .settings = &settings}, &k, whole,
-                     &(struct hello_decided){.connection = id});
-}
-
-/* The client subscribes to its own name, and to `all`. */
-static void client_connect(const char *name, uint64_t id, struct bytes hello)
-{
-    uint8_t packet[64] = {PACKET_SUBSCRIBE << 4 | 2}, *at = text_put(be16_put(packet + 2, 1), name);
-    *at++ = 1;
-    at = text_put(at, "all");
-    *at++ = 1;
-    packet[1] = (uint8_t)(at - packet - 2);
-    message_open_put(&bench.frame, id, &(struct message_open){.to = bench.lead, .hello = hello});
-    message_packet_put(&bench.frame, id,
-                       &(struct message_packet){.packet = bytes_of(packet, 2u + packet[1])});
-}
-
-static void client_reopen(const char *name, uint64_t id, struct bytes hello)
-{
-    (void)name;
-    message_reopen_put(&bench.frame, id, &(struct message_reopen){.to = bench.lead, .hello = hello});
-}
-
-static void clients_each(void (*fn)(const char *name, uint64_t id, struct bytes hello))
-{
-    for (uint32_t i = 1; i <= bench.sessions; i++) {
-        char name[32];
-        snprintf(name, sizeof name, "device-%u", i);
-        const uint64_t id = i * 0x9e3779b97f4a7c15ull;
-        const struct bytes hello = hello_of(name, id);
-        fn(name, id, hello);
-        free((void *)(uintptr_t)hello.p);
-        if (i % INPUT_A_TURN == 0 || i == bench.sessions)
-            nodes_run();
+    (void)unused;
+    for (uint32_t i = 0; i < INPUT_A_TURN && bench.connected < bench.sessions; i++) {
+        struct conn *c = &bench.clients[bench.connected++];
+        uint8_t packet[64] = {PACKET_CONNECT << 4};
+        uint8_t *at = bytes_put(text_put(packet + 2, "MQTT"), bytes_of("\x04\x00\x00\x00", 4));
+        conn_init(c, sh, &settings, &(struct conn_peer){0});
+        client_send(c, packet, name_put(at, c));
     }
 }
 
@@ -287,6 +310,8 @@ static void broadcast_run(uint8_t qos, uint32_t messages, const char *phase)
     for (uint32_t i = 0; i < messages; i++)
         message_publish_put(&bench.frame, STREAM,
                             &(struct message_publish){.number = ++number, .envelope = e});
+    frame_post(PUBLISHER, bench.leader, buffer_bytes(&bench.frame));
+    buffer_reset(&bench.frame);
     nodes_run();
     CHECK(bench.packets[PACKET_PUBLISH] == (uint64_t)messages * bench.sessions);
     phase_end(phase);
@@ -296,9 +321,15 @@ static void broadcast_run(uint8_t qos, uint32_t messages, const char *phase)
 
 static void partition_phases(void)
 {
-    nodes_link(0, 1);
+    nodes_link(0, 1, PEER_LINK_UP);
+    nodes_link(0, EDGE, PEER_LINK_UP);
+    nodes_link(1, EDGE, PEER_LINK_UP);
     leader_elect(0);
-    clients_each(client_connect);
+    nodes_wait(TUNNEL_GRACE_MS);
+    while (bench.connected < bench.sessions) {
+        call_post(EDGE, on_clients, NULL);
+        nodes_run();
+    }
     CHECK(bench.packets[PACKET_SUBACK] == bench.sessions);
     phase_end("clients connect and subscribe");
     broadcast_run(0, 1, "a broadcast with QoS 0");
@@ -309,24 +340,35 @@ static void partition_phases(void)
     phase_end("failover: the old leader closes");
     leader_elect(1);
     CHECK(has_leader_and_routes(0) && has_leader_and_routes(1));
-    phase_end("failover: the next loads and announces");
-    clients_each(client_reopen);
-    CHECK(bench.packets[PACKET_PUBLISH] == 2ull * bench.sessions);
-    phase_end("failover: clients get their queues");
-    nodes_link(1, 2);
+    CHECK(bench.shards[1]->online_n == bench.sessions);
+    phase_end("failover: load, announce, reopen");
+    nodes_link(1, 2, PEER_LINK_UP);
     nodes_run();
     CHECK(has_leader_and_routes(2));
     phase_end("catch-up: a new node fetches the routes");
-    const struct peer_link broken = {.peer = EDGE, .generation = 1};
-    call_post(1, partitions_on_link, mem_dup(&broken, sizeof broken));
+    call_post(1, on_hand_over, &bench.lead);
     nodes_run();
-    CHECK(!bench.shards[1]->online_n);
+    CHECK(!bench.shards[1]->sessions.n);
+    leader_elect(0);
+    CHECK(bench.shards[0]->online_n == bench.sessions);
+    phase_end("a handover");
+    nodes_link(0, EDGE, PEER_LINK_DEAD);
+    nodes_run();
+    CHECK(!bench.shards[0]->online_n);
     phase_end("the link to the clients' node breaks");
+    nodes_wait(2 * TUNNEL_GRACE_MS);
+    CHECK(bench.shards[0]->counters.v[C_CLIENT_LOST] == bench.sessions);
+    CHECK(bench.shards[EDGE]->counters.v[C_TUNNELS_GIVEN_UP] == bench.sessions);
+    phase_end("both sides give the clients up");
+    nodes_link(0, EDGE, PEER_LINK_UP);
+    nodes_run();
+    CHECK(!bench.shards[EDGE]->proxies.n);
+    phase_end("the link returns");
 }
 
 static void partition_run(void)
 {
-    static const struct replicator replicator = {.submit = on_submit};
+    static const struct replicator replicator = {.submit = on_submit, .resign = on_resign};
     struct node_conf conf = {
         .name = "bench",
         .version = "0",
@@ -342,6 +384,7 @@ static void partition_run(void)
         CHECK(node_new(&nodes[i], &conf) == OK && node_load(nodes[i]) == OK);
         bench.shards[i] = node_shard(nodes[i], 0);
     }
+    bench.clients = mem_zalloc(bench.sessions * sizeof *bench.clients);
     partition_phases();
     for (uint32_t i = 0; i < NODES; i++) {
         struct store *store = nodes[i]->conf.store;
@@ -349,6 +392,7 @@ static void partition_run(void)
         store_close(store);
     }
     buffer_fini(&bench.frame);
+    free(bench.clients);
 }
 
 static void filters_run(uint32_t n, const char *last_level, const char *kind)
