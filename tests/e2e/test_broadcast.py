@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A large message for many offline devices is stored once for each partition, and deleted after the last of them."""
+import itertools
 import random
 from collections.abc import Iterable
 
@@ -65,6 +66,18 @@ class Broadcast(BackupCase):
         self.assertIn(f"{3 * DEVICES} queued messages", self.ok(nodes[1], "ctl", "backup", self.path))
         self.assertLess(len(self.read()), 40_000 + DEVICES * 1000)
         self.fetch(self.restored().start(), range(DEVICES))
+
+    def test_a_backup_has_messages_that_are_delivered_in_slices(self) -> None:
+        nodes = self.replicated()
+        filters = ["/".join(levels) for levels in itertools.product("a+", repeat=12)]     # more than a slice
+        self.payloads = [b"%d" % n for n in range(5)]
+        for n in range(3):
+            self.away(nodes[n], f"device{n}", filters)
+        publisher = self.connected(nodes[0])
+        for payload in self.payloads:
+            publisher.publish(filters[0], payload, qos=1)
+        self.assertIn("15 queued messages", self.ok(nodes[1], "ctl", "backup", self.path))
+        self.fetch(self.restored().start(), range(3))
 
     def test_each_queue_has_a_copy_while_a_member_could_not_read_a_blob(self) -> None:
         nodes: Cluster = self.cluster(3, {"cluster.without_majority": "refuse"}, start=False)
