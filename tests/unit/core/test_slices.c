@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What happens between the slices of a large partition's work. Here a slice is one or two sessions or routes.
  */
-#include "tests/unit/core/partition_peer.h"
-
 #include "node/admin/env.h"
 #include "node/admin/kit/ask.h"
 #include "node/backup/piece.h"
+#include "tests/unit/core/partition_peer.h"
+
 #include "node/core/deliver.h"
 #include "node/core/partition/broadcast.h"
 #include "node/core/partition/status.h"
