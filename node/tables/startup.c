@@ -78,9 +78,11 @@ void startup_on_answer(struct tables_peer *p, const json_t *answer, enum identit
         fetch_restart(p, has_items);
     p->is_newcomer = is_newcomer || (p->is_newcomer && !part);
     p->is_damaged = json_bool(answer, "damaged", false);
-    if (p->is_damaged && !t->conf.had_members && t->startup.state != TABLES_CURRENT) {
+    if (p->is_damaged && (!t->conf.had_members || t->startup.is_marked) &&
+        t->startup.state != TABLES_CURRENT) {
         t->startup.is_newcomer = true; /* the cluster restricts access, and this peer cannot say how */
         mark_set(t, true);
+        tables_emit(t, TABLES_PEER_IS_DAMAGED);
     }
     if (p->is_newcomer)
         p->compare_ms = now_ms + PEER_PAUSE_MS;

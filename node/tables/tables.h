@@ -42,8 +42,9 @@ enum tables_event {
     TABLES_ARE_CURRENT,
     TABLES_FIRST_CONTACT, /* the peers have answered once, or are not waited for any more */
     TABLES_NEWCOMER_BEGINS,
-    TABLES_NEWCOMER_ENDS, /* the host stores these two, for tables_conf.is_newcomer */
-    TABLES_JOINED,        /* the node has joined a cluster in which it has never been */
+    TABLES_NEWCOMER_ENDS,   /* the host stores these two, for tables_conf.is_newcomer */
+    TABLES_PEER_IS_DAMAGED, /* a newcomer may lack any restriction, also a ban, until TABLES_ARE_CURRENT */
+    TABLES_JOINED,          /* the node has joined a cluster in which it has never been */
 };
 
 /* The cluster that the records belong to, as it is stored. */

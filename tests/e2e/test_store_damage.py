@@ -286,6 +286,24 @@ class ThreeNodes(DamageCase):
             self.assertEqual(self.access(node), (NOT_AUTHORIZED, BANNED))
             self.assertEqual(self.retained(node), values)
 
+    def test_an_empty_node_admits_nobody_while_its_peers_have_lost_a_ban(self) -> None:
+        nodes = self.cluster(3, {key: value for key, value in SETTINGS.items() if not key.startswith("authorization")})
+        self.restrict(nodes[0], 2)
+        until(lambda: all(self.access(node)[1] == BANNED for node in nodes), WAIT, nodes.log)
+        for node in nodes:
+            node.stop()
+        for node in nodes[:2]:
+            flip_value(node, "bans")
+        shutil.rmtree(nodes[2].data)
+        nodes.start([0, 1])
+        for _ in ("empty", "restarted"):
+            nodes[2].start()
+            self.assertEqual(self.access(nodes[2]), (UNAVAILABLE, UNAVAILABLE))
+            nodes[2].stop()
+        nodes[2].start()
+        self.ctl(nodes[0], "storage", "drop-damaged")
+        until(lambda: self.access(nodes[2]) == (1, 0), WAIT, nodes.log)
+
     def test_a_retained_message_whose_stamp_is_damaged_still_repairs_a_peer(self) -> None:
         nodes = self.cluster(3, SETTINGS)
         self.restrict(nodes[0])

@@ -221,7 +221,8 @@ static void cluster_judge(const struct cluster_view_ops *view, struct health *h)
 static void tables_judge(struct admin_env *env, struct health *h)
 {
     enum registry_state state = registry_state(env->conf.registry);
-    if (state == REGISTRY_FILLING || (state == REGISTRY_BEHIND && acl_has_made(env->conf.acl_file)))
+    if (env->awaits_intact_peer || state == REGISTRY_FILLING ||
+        (state == REGISTRY_BEHIND && acl_has_made(env->conf.acl_file)))
         not_ready(h, "the users and ACL entries of devices are still coming");
     else if (env->conf.awaits_contact && io_defers_accept(env->conf.io))
         not_ready(h, "the node waits for the first answers of its cluster");

@@ -7,6 +7,7 @@
 #include "node/admin/replica/stored_state.h"
 #include "node/admin/replica/table_list.h"
 #include "node/core/access/bans_change.h"
+#include "node/core/access/gate.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/devices/registry.h"
 #include "node/mesh/mesh.h"
@@ -106,6 +107,19 @@ static void request_send(void *ctx, struct tables_peer *peer, const char *node, 
     peers_ask(a->replica->api->peers, node, request, PEERS_REPEATABLE, on_answer, a);
 }
 
+static void peer_damage_gate_set(struct shard *sh, void *is_closed)
+{
+    gate_closed_set(sh, GATE_PEER_DAMAGE, *(const bool *)is_closed);
+}
+
+static void peer_damage_apply(struct admin_env *env, bool is_closed)
+{
+    struct io *io = env->conf.io;
+    for (uint32_t i = 0; env->awaits_intact_peer != is_closed && i < io_workers(io); i++)
+        shard_ask(io, i, peer_damage_gate_set, &is_closed);
+    env->awaits_intact_peer = is_closed;
+}
+
 static void on_event(void *ctx, enum tables_event event)
 {
     const struct replica *r = ctx;
@@ -116,7 +130,11 @@ static void on_event(void *ctx, enum tables_event event)
     switch (event) {
     case TABLES_FILL_BEGINS:
         break;
+    case TABLES_PEER_IS_DAMAGED:
+        peer_damage_apply(r->env, true);
+        break;
     case TABLES_ARE_CURRENT:
+        peer_damage_apply(r->env, false);
         LOG(conf->log, LOG_INFO, "cluster tables current");
         break;
     case TABLES_FIRST_CONTACT:
