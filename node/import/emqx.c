@@ -127,7 +127,7 @@ static void layer_read(struct emqx *e, enum layer layer)
             continue;
         if (!e->main || has_ending(f->role, "emqx.conf") ||
             (layer == VARIABLES && !e->has_settings_file && e->is_4))
-            e->main = f->name;
+            e->main = f->kind == EMQX_COMPOSE && e->i->service.name ? e->i->service.place.file : f->name;
         e->has_cluster_hocon |= layer == DASHBOARD || has_ending(f->role, "cluster-override.conf");
         if (f->kind == EMQX_SETTINGS)
             settings_read(e, f);
@@ -136,10 +136,16 @@ static void layer_read(struct emqx *e, enum layer layer)
 
 /* ---- the files of a container --------------------------------------------------------------------- */
 
+static const char *base_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash ? slash + 1 : path;
+}
+
 static bool has_file(const struct emqx *e, const char *role)
 {
     for (const struct emqx_file *f = e->files; f < e->files + e->files_n; f++)
-        if (has_ending(f->role, strrchr(role, '/') + 1))
+        if (has_ending(f->role, base_name(role)))
             return true;
     return false;
 }
@@ -148,7 +154,13 @@ static bool has_file(const struct emqx *e, const char *role)
 static void mounted_add(struct emqx *e, enum emqx_kind kind, const char *role)
 {
     uint32_t n;
-    const char *name = has_file(e, role) ? NULL : emqx_mounted(e, role);
+    if (has_file(e, role))
+        return;
+    if (emqx_mount_report_missing(e, role)) {
+        e->has_unseen = true;
+        e->missing_settings = emqx_mount_find(e, role)->at;
+    }
+    const char *name = emqx_mounted(e, role);
     const char *text = name ? import_read(e->i, (struct import_place){name, 0}, name, &n) : NULL;
     if (text) /* import_read() takes no more than IMPORT_FILES_MAX */
         e->files[e->files_n++] = (struct emqx_file){name, bytes_of(text, n), kind, role};
@@ -176,17 +188,57 @@ static void unread_name(struct emqx *e, const char *role)
                  "the container's %s is not read; if it has one, give that file too", role);
 }
 
+/* Compose merges the first of these that exists into a file with a default name, unless it is given several
+ * files. */
+static const char override_names[] =
+    "compose.override.yml compose.override.yaml docker-compose.override.yml docker-compose.override.yaml";
+
+static void override_add(struct emqx *e)
+{
+    const struct emqx_file *first = emqx_file_find(e, EMQX_COMPOSE);
+    const char *name = NULL;
+    uint32_t n;
+    if (!first || !import_is_among(base_name(first->name),
+                                   "compose.yaml compose.yml docker-compose.yml docker-compose.yaml"))
+        return;
+    for (const struct emqx_file *f = first + 1; f < e->files + e->files_n; f++)
+        if (f->kind == EMQX_COMPOSE)
+            return;
+    for (const char *p = override_names; !name && *(p += strspn(p, " ")); p += strcspn(p, " "))
+        name = e->i->whole(e->i->ctx, first->name, import_keep(e->i, p, strcspn(p, " ")));
+    const struct import_place at = {name, 0};
+    const char *text = name ? import_read(e->i, at, name, &n) : NULL;
+    if (!text)
+        return;
+    e->files[e->files_n++] =
+        (struct emqx_file){name, bytes_of(text, n), EMQX_COMPOSE, "compose.override.yaml"};
+    import_remind(e->i, at,
+                  "this file is merged into %s, as Compose does; if you run Compose with -f, import the "
+                  "output of docker compose -f FILE config",
+                  first->name);
+}
+
+/* An override file counts last, wherever it stands on the command line. */
+static void variables_read(struct emqx *e, struct emqx_variables *to)
+{
+    for (const struct emqx_file *f = e->files; f < e->files + e->files_n && !e->i->failure; f++)
+        if (f->kind == EMQX_VARIABLES)
+            emqx_env_read(e, to, f->name, f->text);
+        else if (f->kind == EMQX_COMPOSE && !import_is_among(base_name(f->role), override_names))
+            emqx_compose_read(e, to, f->name, f->text);
+    override_add(e);
+    for (const struct emqx_file *f = e->files; f < e->files + e->files_n && !e->i->failure; f++)
+        if (f->kind == EMQX_COMPOSE && import_is_among(base_name(f->role), override_names))
+            emqx_compose_read(e, to, f->name, f->text);
+}
+
 /* ---- the import ----------------------------------------------------------------------------------- */
 
 /* The variables say which files there are, and then override them. */
 static void all_read(struct emqx *e)
 {
     struct emqx_variables variables = {0};
-    for (const struct emqx_file *f = e->files; f < e->files + e->files_n && !e->i->failure; f++)
-        if (f->kind == EMQX_VARIABLES)
-            emqx_env_read(e, &variables, f->name, f->text);
-        else if (f->kind == EMQX_COMPOSE)
-            emqx_compose_read(e, &variables, f->name, f->text);
+    variables_read(e, &variables);
     mounted_add(e, EMQX_SETTINGS, "etc/emqx.conf");
     if (!e->is_4) {
         mounted_add(e, EMQX_SETTINGS, "etc/base.hocon");

@@ -112,10 +112,16 @@ static void file_take(struct authz *z, const struct hocon_item *path)
         import_leave_out(e->i, at, path->name, "the ACL file of the command line replaces it; nothing to do");
     if (z->given && !z->has_file)
         given_take(z);
-    else if (!z->given && (emqx_is_shipped(e, path ? path->value : "etc/acl.conf", "etc/acl.conf") ||
-                           (!path && !e->i->whole(e->i->ctx, at.file, name))))
+    if (z->given)
+        return;
+    const char *role = path ? path->value : "etc/acl.conf";
+    const struct emqx_mount *mount = emqx_mount_find(e, role);
+    const bool is_absent = !path && !e->i->whole(e->i->ctx, at.file, name);
+    if (mount && (emqx_mount_report_missing(e, role) || is_absent))
+        source_close(z, mount->at, "a mounted file", "give the container's acl.conf too");
+    else if (is_absent || emqx_is_shipped(e, role, "etc/acl.conf"))
         emqx_shipped_acl(e);
-    else if (!z->given && (text = import_read(e->i, at, name, &n)))
+    else if ((text = import_read(e->i, at, name, &n)))
         emqx_acl(e, name, bytes_of(text, n));
 }
 
@@ -277,6 +283,8 @@ void emqx_authz(struct emqx *e)
         no_match_take(e);
     if (e->other_acl.file)
         source_close(&z, e->other_acl, "a plugin", NULL);
+    if (e->missing_settings.file)
+        source_close(&z, e->missing_settings, "the mounted settings", NULL);
     if (e->server_acl.file) {
         files_behind_server_close(e);
     } else if (e->main) {

@@ -17,6 +17,7 @@ struct compose {
     const char *file;
     yaml_document_t document;
     unsigned merges_n;
+    bool is_override;       /* an earlier file has the service */
     bool is_chart;          /* the values of a Helm chart */
     yaml_node_t *broker;    /* the service that most likely runs EMQX */
     enum evidence evidence; /* for that service */
@@ -100,7 +101,7 @@ static yaml_node_t *member_find(struct compose *c, yaml_node_t *map, const char 
  * Helm has templates instead. */
 static void variable_add(struct compose *c, const yaml_node_t *node, const char *name, const char *value)
 {
-    struct emqx_variable v = {.name = name, .at = place_of(c, node), .is_unsure = !value};
+    struct emqx_variable v = {.name = name, .at = place_of(c, node), .is_unsure = !value, .is_inline = true};
     char *out = import_keep(c->e->i, value, value ? strlen(value) : 0);
     v.value = out;
     if (c->is_chart) {
@@ -145,19 +146,42 @@ static void environment_take(struct compose *c, yaml_node_t *environment)
     }
 }
 
+/* Removes the variables from index `first` on that an earlier Compose file has in its environment, which
+ * overrides every env_file. */
+static void overridden_drop(struct compose *c, size_t first)
+{
+    struct emqx_variable *v = c->to->v;
+    const size_t end = c->to->n;
+    c->to->n = first;
+    for (size_t n = first; n < end; n++) {
+        bool is_overridden = false;
+        for (size_t k = 0; k < first; k++)
+            is_overridden |= v[k].is_inline && strcmp(v[k].name, v[n].name) == 0;
+        v[n].number = c->to->n;
+        if (is_overridden)
+            import_leave_out(c->e->i, v[n].at, v[n].name,
+                             "the service's environment replaces it; nothing to do");
+        else
+            v[c->to->n++] = v[n];
+    }
+}
+
+/* Paths count from the first Compose file. */
 static void env_files_take(struct compose *c, yaml_node_t *files)
 {
     struct import *i = c->e->i;
+    const size_t first = c->to->n;
     yaml_node_t *one;
     for (size_t k = 0; !i->failure && (one = element_at(c, files, k)); k++) {
         const char *name = text_of(c, one->type == YAML_MAPPING_NODE ? member_find(c, one, "path") : one),
                    *text;
         uint32_t n;
-        if (!i->whole(i->ctx, c->file, name))
+        if (!i->whole(i->ctx, i->service.place.file, name))
             import_doubt(i, place_of(c, one), import_text(i, "the missing env_file %s", name));
-        else if ((text = import_read(i, place_of(c, one), name, &n)))
+        else if ((text = import_read(i, i->service.place, name, &n)))
             emqx_env_read(c->e, c->to, name, bytes_of(text, n));
     }
+    overridden_drop(c, first);
 }
 
 /* ---- services ------------------------------------------------------------------------------------- */
@@ -185,10 +209,11 @@ static void mounts_take(struct compose *c, yaml_node_t *service)
     for (size_t n = 0; !c->e->i->failure && (one = element_at(c, volumes, n)); n++) {
         const char *text = text_of(c, one), *colon = strstr(text, ":/"), *target = colon ? colon + 1 : text;
         if (one->type == YAML_MAPPING_NODE)
-            emqx_mount_add(c->e, c->file, text_of(c, member_find(c, one, "source")),
+            emqx_mount_add(c->e, place_of(c, one), text_of(c, member_find(c, one, "source")),
                            text_of(c, member_find(c, one, "target")));
         else
-            emqx_mount_add(c->e, c->file, import_keep(c->e->i, text, colon ? (size_t)(colon - text) : 0),
+            emqx_mount_add(c->e, place_of(c, one),
+                           import_keep(c->e->i, text, colon ? (size_t)(colon - text) : 0),
                            import_keep(c->e->i, target, strcspn(target, ":")));
     }
 }
@@ -231,16 +256,24 @@ static void version_take(struct emqx *e, const char *image)
 static void service_take(struct compose *c, const char *name, yaml_node_t *service)
 {
     struct emqx *e = c->e;
-    e->i->service = (struct import_service){place_of(c, service), name, ""};
+    struct import_service *s = &e->i->service;
+    const yaml_node_t *image = member_find(c, service, "image"),
+                      *network = member_find(c, service, "network_mode");
+    if (c->is_override)
+        s->overrides = import_text(e->i, "%s, %s", s->overrides, c->file);
+    else
+        *s = (struct import_service){place_of(c, service), name, "", ""};
     mounts_take(c, service);
-    version_take(e, text_of(c, member_find(c, service, "image")));
+    if (image)
+        version_take(e, text_of(c, image));
     ports_take(c, member_find(c, service, "ports"));
     env_files_take(c, member_find(c, service, "env_file"));
     environment_take(c, member_find(c, service, "environment"));
-    members_each(c, service, on_service_member, &e->i->service);
-    e->has_host_network = strcmp(text_of(c, member_find(c, service, "network_mode")), "host") == 0;
+    members_each(c, service, on_service_member, s);
+    if (network)
+        e->has_host_network = strcmp(text_of(c, network), "host") == 0;
     if (!e->has_host_network)
-        import_remind(e->i, place_of(c, service),
+        import_remind(e->i, s->place,
                       "if you run the result outside a container, every listener can be reached, not only "
                       "the published ports");
 }
@@ -342,21 +375,37 @@ static bool document_load(struct compose *c, struct bytes text)
     return is_loaded;
 }
 
+/* These tags remove what earlier files have set. */
+static void merge_tags_refuse(struct compose *c)
+{
+    for (const yaml_node_t *node = c->document.nodes.start; node != c->document.nodes.top; node++)
+        if (import_is_among((const char *)node->tag, "!reset !override"))
+            import_fail(c->e->i, place_of(c, node),
+                        "the importer does not merge %s; import the output of docker compose config",
+                        (const char *)node->tag);
+}
+
 void emqx_compose_read(struct emqx *e, struct emqx_variables *to, const char *file, struct bytes text)
 {
-    struct compose c = {.e = e, .to = to, .file = file};
+    struct compose c = {.e = e, .to = to, .file = file, .is_override = e->i->service.name != NULL};
     if (!document_load(&c, text))
         return;
     yaml_node_t *root = yaml_document_get_root_node(&c.document);
     bool is_found = member_find(&c, root, "environment") != NULL; /* a part of one service */
-    members_each(&c, member_find(&c, root, "services"), on_candidate, NULL);
+    yaml_node_t *services = member_find(&c, root, "services");
+    if (c.is_override) {
+        merge_tags_refuse(&c);
+        c.broker = member_find(&c, services, e->i->service.name);
+    } else {
+        members_each(&c, services, on_candidate, NULL);
+    }
     if (is_found)
         service_take(&c, NULL, root);
     else if ((is_found = member_find(&c, root, "emqxConfig") != NULL))
         chart_take(&c, root);
     else
         members_each(&c, root, on_section, &is_found);
-    if (!is_found)
+    if (!is_found && !(c.is_override && (services || !root)))
         import_fail(e->i, (struct import_place){file, 0},
                     "is YAML, but no Compose file with a service of EMQX; give emqx.conf, or the EMQX_ "
                     "variables as lines NAME=VALUE");

@@ -29,8 +29,8 @@ enum { EMQX_MOUNTS_MAX = 64 };
 
 /* A volume of EMQX's container. */
 struct emqx_mount {
-    const char *compose; /* the file that names it */
-    const char *source;  /* NULL: it is no path on this machine */
+    struct import_place at;
+    const char *source; /* NULL: it is no path on this machine */
     const char *target;
 };
 
@@ -68,6 +68,7 @@ struct emqx {
     struct import_place server_acl; /* the HTTP plugin checked topics; file NULL: no */
     struct import_place plugin_acl; /* and one with an ACL; file NULL: no */
     struct import_place other_acl;  /* a plugin that is left out checked topics */
+    struct import_place missing_settings; /* a mount with settings that cannot be read; file NULL: none */
 };
 
 /* ---- reading -------------------------------------------------------------------------------------- */
@@ -77,6 +78,7 @@ struct emqx_variable {
     const char *name, *value;
     struct import_place at;
     bool is_unsure; /* the value refers to another variable */
+    bool is_inline; /* from the environment of a Compose file */
     size_t number;
 };
 struct emqx_variables {
@@ -90,7 +92,8 @@ void emqx_env_read(struct emqx *e, struct emqx_variables *to, const char *file, 
 void emqx_env_add(struct emqx *e, struct emqx_variables *to, struct emqx_variable variable);
 /* Puts the variables into e->conf in the order in which EMQX applies them, and frees the list. */
 void emqx_env_apply(struct emqx *e, struct emqx_variables *all);
-/* Adds the variables and the volumes of the service that runs EMQX. */
+/* Adds the variables and the volumes of the service that runs EMQX. A later file changes the service of the
+ * first. */
 void emqx_compose_read(struct emqx *e, struct emqx_variables *to, const char *file, struct bytes text);
 
 /* Fills e->plugins and e->modules from their files and variables. */
@@ -102,9 +105,14 @@ const struct emqx_file *emqx_file_find(const struct emqx *e, enum emqx_kind kind
 /* Has a file, and not only a variable, a setting below a path? */
 bool emqx_is_in_a_file(const struct emqx *e, const char *under);
 
-void emqx_mount_add(struct emqx *e, const char *compose, const char *source, const char *target);
+void emqx_mount_add(struct emqx *e, struct import_place at, const char *source, const char *target);
 /* The file on this machine behind a name such as "etc/acl.conf" in the container; NULL: there is none. */
 const char *emqx_mounted(struct emqx *e, const char *name);
+/* The mount that hides the image's file of such a name; NULL: there is none. */
+const struct emqx_mount *emqx_mount_find(struct emqx *e, const char *name);
+/* Returns true, with a note, if that file is mounted, or its directory, and the source is not on this
+ * machine. */
+bool emqx_mount_report_missing(struct emqx *e, const char *name);
 /* Might the container have its own file of such a name, from a volume or from its build? */
 bool emqx_may_have_own(struct emqx *e, const char *name);
 /* Does a setting's value name one of `files`, such as "etc/acl.conf", as the image has it? */

@@ -45,6 +45,8 @@ static void certificates_put(struct emqx *e, const char *listener)
     for (size_t k = 0; k < array_len(files); k++)
         if (emqx_mounted(e, files[k][1]))
             shipped_put(e, import_text(e->i, "%s.ssl_options.%s", listener, files[k][0]), files[k][1]);
+        else
+            emqx_mount_report_missing(e, files[k][1]);
 }
 
 /* The image names the node after EMQX_NODE_NAME, or EMQX_NAME and EMQX_HOST. Back ends see that name. */

@@ -86,6 +86,7 @@ struct import_service {
     struct import_place place; /* file NULL: there is none */
     const char *name;          /* NULL: the file is only a part of a service */
     const char *old_keys;      /* those that fit only the old image, each behind ", " */
+    const char *overrides;     /* the later files that change the service, each behind ", " */
 };
 
 struct import_block;

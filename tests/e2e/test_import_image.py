@@ -98,6 +98,44 @@ class Shipped(Image):
         self.assertEqual(self.setting("user_sources.mysql")["password"], "pa$$word")
 
 
+class Overrides(Image):
+    BASE = ("services:\n  mqtt:\n    image: emqx/emqx:4.3.22\n    healthcheck: {test: emqx ping}\n"
+            "    environment: [EMQX_ALLOW_ANONYMOUS=true, EMQX_ACL_NOMATCH=deny]\n")
+    OVERRIDE = "services:\n  mqtt:\n    environment: [EMQX_ALLOW_ANONYMOUS=false]\n    env_file: env\n"
+
+    def test_an_override_file_is_merged(self) -> None:
+        base, env = {"compose.yaml": self.BASE}, {"env": "EMQX_ACL_NOMATCH=allow\n"}
+        for name in ("compose.override.yaml", "docker-compose.override.yml"):
+            override = {name: self.OVERRIDE}
+            for given in (base, base | override, override | base):
+                with self.subTest(name, given=list(given)):
+                    said = self.run_import("emqx", given, env | override)
+                    self.assert_closed()
+                    self.assertEqual(self.setting("authorization.no_match"), "deny", "environment overrides env_file")
+                    self.assertRegex(said, f"/compose.yaml:\n1.*: image, healthcheck, environment, env_file\n   Do the same in .*/{name},")
+
+    def test_an_override_file_that_does_not_apply(self) -> None:
+        for name, override in (("compose.yaml", ""), ("compose.yaml", "services: {app: {environment: [EMQX_ALLOW_ANONYMOUS=false]}}\n"),
+                               ("other.yaml", self.OVERRIDE)):
+            self.run_import("emqx", {name: self.BASE}, {"compose.override.yaml": override})
+            self.assert_advised()
+
+    def test_a_reset_is_refused(self) -> None:
+        said = self.run_import("emqx", {"compose.yaml": self.BASE}, {"compose.override.yaml": "services:\n  mqtt:\n    environment: !reset []\n"}, 1)
+        self.assertIn("compose.override.yaml:3: the importer does not merge !reset", said)
+
+    def test_a_missing_mount_is_not_replaced_by_the_shipped_file(self) -> None:
+        for source, target in (("./gone", "etc/acl.conf"), ("./folder", "etc/acl.conf"), ("${ACL}", "etc/acl.conf"), ("./gone", "etc"),
+                               ("./gone", "etc/emqx.conf"), ("./gone", "data/loaded_plugins"), ("./gone", "etc/plugins/emqx_auth_http.conf")):
+            with self.subTest(source, target=target):
+                said = self.run_import("emqx", {"compose.yaml": f"{self.BASE}    volumes:\n      - {source}:/opt/emqx/{target}\n"},
+                                       {"acl.conf": "{allow, all}.\n", "folder/x": ""})
+                self.assertIn(f"compose.yaml:7: {BROKEN}: what is mounted at /opt/emqx/{target} cannot be read", said)
+                self.assertEqual(self.acl()[0], "deny all all")
+        self.service({}, volumes=["etc:/opt/emqx/etc"])
+        self.assertEqual(self.acl(), ["deny all all"])
+
+
 class Losses(Image):
     def test_each_loss_withholds_the_advice(self) -> None:
         for line, text in (("authorization {no_match = deny, sources = []}", "the ACL allows nothing"),

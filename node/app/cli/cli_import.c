@@ -54,11 +54,13 @@ static const char *place_find(struct job *j, const char *beside, const char *nam
     name = import_keep(&j->import, name, name_n);
     const char *slash = strrchr(beside, '/'), *there = NULL;
     int folder_n = slash ? (int)(slash - beside) : 1;
+    /* Compose never looks in the working directory. */
+    const bool is_of_compose = name[0] != '/' && beside == j->import.service.place.file;
     if (name[0] == '/' && access(name, F_OK) == 0)
         return name;
     for (const char *end = name; end && !there; end = name[0] == '/' ? strchr(end + 1, '/') : NULL) {
         there = import_text(&j->import, "%.*s/%s", folder_n, slash ? beside : ".", end + (*end == '/'));
-        there = access(there, F_OK) == 0 ? there : NULL;
+        there = is_of_compose || access(there, F_OK) == 0 ? there : NULL;
     }
     if (!there)
         return name;
@@ -333,14 +335,17 @@ static void service_changes_say(const struct job *j)
     const char *path;
     json_t *unused;
     printf("\nTo run Covey as the service %s of %s:\n"
-           "1. Remove these keys from the service, and keep the others: %s\n"
-           "2. Add these:\n"
+           "1. Remove these keys from the service, and keep the others: %s\n",
+           s->name, s->place.file, s->old_keys + strspn(s->old_keys, ", "));
+    if (*s->overrides)
+        printf("   Do the same in %s, and remove the service there if it has no other keys.\n",
+               s->overrides + strlen(", "));
+    printf("2. Add these:\n"
            "    image: covey\n"
            "    environment:\n"
            "      COVEY_NODE__DATA_DIR: /var/lib/covey\n"
            "    volumes:\n"
-           "      - covey-data:/var/lib/covey\n",
-           s->name, s->place.file, s->old_keys + strspn(s->old_keys, ", "));
+           "      - covey-data:/var/lib/covey\n");
     mount_print(folder ? folder : j->to, "/etc/covey");
     json_object_foreach (j->paths, path, unused)
         if (strstr(yaml, path))
