@@ -258,11 +258,14 @@ static void unseen_name(struct emqx *e)
                       "data/configs/cluster.hocon, give it too");
 }
 
-/* Version 4 asked its HTTP plugin before acl.conf, and Covey asks the server last. */
+/* Version 4 asked its HTTP plugin before acl.conf, and Covey asks the server last. The plugin ignored user
+ * names that begin with $. */
 static void files_behind_server_close(struct emqx *e)
 {
     hocon_take(&e->conf, "", "acl_file");
     e->i->has_acl = true;
+    import_acl_add(e->i,
+                   &(struct import_acl_entry){.who = "user_re", .user = bytes_str("^[$]"), .action = "all"});
     import_set(e->i, "authorization.no_match", "deny");
     import_remind(
         e->i, e->server_acl,

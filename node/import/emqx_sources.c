@@ -206,6 +206,7 @@ const char *emqx_plugin_source_take(struct emqx *e, const char *type, enum emqx_
     const char *file = import_text(e->i, "etc/plugins/emqx_auth_%s.conf", type), *why = NULL;
     import_source_set(c.record, "type", type);
     import_source_set(c.record, "dialect", "emqx4");
+    import_source_set(c.record, "acl_skips_dollar_users", "true");
     import_source_set(c.record, "acl_after_file", acl == EMQX_SOURCE_ACL_AFTER_FILE ? "true" : NULL);
     import_source_set(c.record, "wildcards_match_sys", strcmp(type, "redis") != 0 ? "true" : NULL);
     if (!emqx_is_in_a_file(e, c.under)) {

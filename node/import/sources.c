@@ -30,6 +30,7 @@ static const char *sources_text(struct import *i, const json_t *record, enum imp
     if (use == IMPORT_SOURCE_USERS) {
         json_object_del(copy, "acl_query");
         json_object_del(copy, "acl_after_file");
+        json_object_del(copy, "acl_skips_dollar_users");
         json_object_del(copy, "wildcards_match_sys");
     } else if (use == IMPORT_SOURCE_ACL && json_object_get(copy, "acl_query")) {
         json_object_del(copy, "user_query");

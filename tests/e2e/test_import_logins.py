@@ -73,15 +73,18 @@ class AgainstADatabase(SourceCase, Written):
     def test_a_plugin_of_emqx_4(self) -> None:
         listeners = ("listener.tcp.external = 127.0.0.1:{port}\nlistener.tcp.internal = 127.0.0.1:{other}\nlistener.tcp.internal.zone = in\n"
                      "zone.in.allow_anonymous = true\nzone.in.enable_acl = off\nzone.in.bypass_auth_plugins = true\n")
-        self.store.ask(f"INSERT INTO mqtt_user VALUES ('four', '{sha256('secret')}', NULL, false);"
-                       "CREATE TABLE acl4 AS SELECT 0 AS allow, NULL AS ipaddr, '$all' AS username, NULL AS clientid, 2 AS access, 'no' AS topic")
+        self.store.ask(f"INSERT INTO mqtt_user VALUES ('four', '{sha256('secret')}', NULL, false), ('$four', '{sha256('secret')}', NULL, false);"
+                       "CREATE TABLE acl4 AS SELECT 0 AS allow, NULL AS ipaddr, '$all' AS username, NULL AS clientid, 2 AS access, 'no' AS topic "
+                       "UNION SELECT 1, NULL, '$all', NULL, 2, 'yes'")
         self.run_import("emqx", {"emqx.conf": listeners + "acl_nomatch = allow\n", "emqx_auth_pgsql.conf": (
             f"auth.pgsql.server = {self.at}\nauth.pgsql.pool = 8\nauth.pgsql.username = postgres\nauth.pgsql.database = postgres\n"
             "auth.pgsql.encoding = utf8\nauth.pgsql.ssl = off\nauth.pgsql.password_hash = sha256\n"
             "auth.pgsql.auth_query = select password_hash from mqtt_user where username = '%u' limit 1\n"
             "auth.pgsql.acl_query = select allow, ipaddr, username, clientid, access, topic from acl4 where username = '%u' or username = '$all'\n")},
-            {"acl.conf": "{allow, all}.\n"})
+            {"acl.conf": '{deny, all, publish, ["yes"]}.\n{allow, all}.\n'})
         self.switch()
+        client = self.client(who("$four"))
+        self.assertEqual([self.may(client, "yes"), self.may(client, "no")], [False, True], "acl.conf alone decides")
         client = self.client(who("four"))
         self.assertEqual([self.may(client, "yes"), self.may(client, "no")], [True, False])
         self.client(who("four", "other"), expect=BAD_PASSWORD)
@@ -128,7 +131,7 @@ class AgainstAnHttpServer(Written):
             "auth.http.acl_req.params = a=%A,t=%t\nauth.http.pool_size = 32\n")}, {"acl.conf": "{allow, all}.\n"})
         self.assertNotIn(BROKEN, self.said)
         self.start_covey()
-        for name, allowed in (("anna", [True, False, False]), ("boss", [True] * 3)):
+        for name, allowed in (("anna", [True, False, False]), ("boss", [True] * 3), ("$anna", [False] * 3)):
             client = self.client(who(name))
             self.assertEqual([client.publish(t, qos=1, expect=(0x10, DENIED)).reason != DENIED for t in ("yes", "no", "open")], allowed)
         for login in (who("anna", "other"), {}):

@@ -197,6 +197,8 @@ enum lookup_result dialect_acl(struct lookup *l, struct acl_lines *out)
 {
     const struct dialect *d = l->dialect;
     const size_t from = out->n;
+    if (d->acl_skips_dollar_users && bytes_starts(l->login.v[LOGIN_USERNAME], bytes_str("$")))
+        return LOOKUP_OK;
     l->has_bad_row = false;
     const enum lookup_result result = d->type == DATABASE_LDAP     ? directory_acl(l, out)
                                       : d->kind == DIALECT_GO_AUTH ? go_auth_acl(l, out)

@@ -21,6 +21,7 @@ struct dialect {
     bool is_salt_text; /* of go-auth, see stored_hash.h */
     bool has_superusers;
     bool wildcards_match_sys;
+    bool acl_skips_dollar_users;
     struct {
         const char *base_dn, *filter;
         bool binds; /* the server checks the password; otherwise Covey reads its hash */
