@@ -141,7 +141,8 @@ static void management_take(struct emqx *e)
                 "calls of /api/v4 with the secret \"public\" will not work; if a program makes them, give it "
                 "another secret, and import again with that as management.default_application.secret");
     }
-    api_bind_take(e, "management.listener.http", e->i->api_keys ? "8081" : "", "api_v4.bind");
+    api_bind_take(e, "management.listener.http", e->i->api_keys || e->has_applications ? "8081" : "",
+                  "api_v4.bind");
 }
 
 static bool is_unloaded(const struct emqx *e, const char *plugin)

@@ -162,8 +162,10 @@ const char *emqx_jwt_take(struct emqx *e, const char *under);
 enum emqx_source { EMQX_SOURCE_USERS, EMQX_SOURCE_ACL, EMQX_SOURCE_ACL_AFTER_FILE, EMQX_SOURCE_OWN_ACL };
 bool emqx_is_database(const char *name);
 const char *emqx_source_take(struct emqx *e, enum emqx_source use, const char *database, const char *under);
-/* The same for the plugin of version 4 whose settings are below auth.TYPE. */
-const char *emqx_plugin_source_take(struct emqx *e, const char *type, enum emqx_source acl);
+/* The same for the plugin of version 4 whose settings are below auth.TYPE. If one setting is at fault, *at
+ * becomes its place. */
+const char *emqx_plugin_source_take(struct emqx *e, const char *type, enum emqx_source acl,
+                                    struct import_place *at);
 /* The same for the HTTP plugin of version 4. */
 const char *emqx_plugin_http_take(struct emqx *e);
 

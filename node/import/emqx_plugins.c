@@ -88,8 +88,8 @@ static const char *databases_take(struct emqx *e)
         const char *type = database_plugins[k];
         if (!import_is_among(type, loaded))
             continue;
-        const struct import_place at = hocon_first(&e->conf, import_text(e->i, "auth.%s", type))->at;
-        const char *why = emqx_plugin_source_take(e, type, acl);
+        struct import_place at = hocon_first(&e->conf, import_text(e->i, "auth.%s", type))->at;
+        const char *why = emqx_plugin_source_take(e, type, acl, &at);
         if (why)
             import_note_add(e->i, at, "the plugin emqx_auth_%s is left out; %s", type, why);
         else if (*taken)
@@ -138,6 +138,10 @@ static const char *built_in_take(struct emqx *e)
 static void others_name(struct emqx *e, const char *taken)
 {
     const char *other = another_loaded(e, taken);
+    if (is_loaded(e, "http") && has_another_plugin(e, "http"))
+        import_note_add(e->i, hocon_first(&e->conf, "auth.http")->at,
+                        "the plugin emqx_auth_http is left out; it is converted only if no other plugin "
+                        "checks clients, since their order is not known; see docs/guide/http-auth.md");
     if (other) {
         e->other_logins = e->other_acl = e->plugins.at;
         import_break(e->i, e->plugins.at,
@@ -155,7 +159,7 @@ static void others_name(struct emqx *e, const char *taken)
     }
     hocon_leave_out(&e->conf, "exhook.server", "exhook.server", "see docs/guide/plugins.md");
     hocon_leave_out(&e->conf, "auth", "a plugin's setting",
-                    e->other_logins.file ? "plugins of EMQX 4 do not run here, so nobody comes in by them; "
+                    e->other_logins.file ? "the plugin is not converted, so nobody comes in by it; "
                                            "see docs/guide/authentication.md"
                                          : "the plugin is not loaded; nothing to do");
     for (const char *p = e->plugins.names; p && *(p += strspn(p, " ")); p += strcspn(p, " ")) {

@@ -147,7 +147,10 @@ static const struct {
     {"cluster", "this node begins as a cluster of its own; see docs/operations/cluster.md"},
     {"gateway coap lwm2m stomp exproto file_transfer", "Covey speaks MQTT only"},
     {"log trace", "Covey logs to the journal or to log.file; see \"covey config explain log\""},
-    {"prometheus opentelemetry", "/metrics is always there; see docs/reference/metrics.md"},
+    {"prometheus",
+     "Covey does not push to a Pushgateway; let Prometheus scrape /api/v4/emqx_prometheus?type=prometheus, "
+     "/api/v5/prometheus/stats or /metrics; see docs/guide/emqx-api.md"},
+    {"opentelemetry", "/metrics is always there; see docs/reference/metrics.md"},
     {"auto_subscribe rewrite topic_metrics module modules retainer delayed "
      "slow_subs "
      "sys_topics flapping_detect flapping_detect_policy limiter",
@@ -203,7 +206,8 @@ static bool is_missed(struct emqx *e, const struct hocon_item *item)
             item->path,
             "bridge.* bridges.* gateway.* coap.* lwm2m.* stomp.* exproto.* rewrite.* module.rewrite.* "
             "auto_subscribe.* psk_authentication.enable file_transfer.enable management.listener.https "
-            "dashboard.listener.https dashboard.listeners.https.bind") ||
+            "dashboard.listener.https dashboard.listeners.https.bind prometheus.push.gateway.server "
+            "prometheus.push_gateway.enable prometheus.enable") ||
         !*item->value || strcmp(item->value, "0") == 0)
         return false;
     for (const char *dot = item->path; (dot = strchr(dot + 1, '.'));)

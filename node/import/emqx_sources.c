@@ -60,7 +60,9 @@ static const char *source_item_take(struct conversion *c, const struct hocon_ite
     struct import *i = c->e->i;
     const char *key = key_renamed(c, name);
     if (item->is_unsure || import_is_among(item->value, "file://*"))
-        return import_text(i, "its %s refers to a variable, a file or another setting", name);
+        return import_text(i, "its %s refers to a variable, a file or another setting%s", name,
+                           item->is_unsure && i->service.name ? "; import the output of docker compose config"
+                                                              : "");
     if (import_is_among(name, "redis_type type") && import_is_among(item->value, "sentinel cluster"))
         return "Covey speaks to a single Redis only";
     if (import_is_among(name, source_tunings) ||
@@ -200,7 +202,19 @@ static void shared_acl_add(const struct conversion *c)
                          l->id);
 }
 
-const char *emqx_plugin_source_take(struct emqx *e, const char *type, enum emqx_source acl)
+/* The reason for leaving a source out names the setting, by EMQX's name or by Covey's path. */
+static void fault_locate(const struct conversion *c, const char *why, struct import_place *at)
+{
+    hocon_each (item, &c->e->conf, c->under) {
+        const char *name = item->path + strlen(c->under), *key = *name ? key_renamed(c, ++name) : NULL;
+        if (strstr(why, import_text(c->e->i, "its %s ", name)) ||
+            (key && strstr(why, import_text(c->e->i, ".%s: ", key))))
+            *at = item->at;
+    }
+}
+
+const char *emqx_plugin_source_take(struct emqx *e, const char *type, enum emqx_source acl,
+                                    struct import_place *at)
 {
     struct conversion c = {.e = e, .under = import_text(e->i, "auth.%s", type), .record = json_object()};
     const char *file = import_text(e->i, "etc/plugins/emqx_auth_%s.conf", type), *why = NULL;
@@ -229,6 +243,8 @@ const char *emqx_plugin_source_take(struct emqx *e, const char *type, enum emqx_
         e->plugin_logins = has_users ? ", user_sources" : e->plugin_logins;
         e->plugin_acl = has_acl ? hocon_first(&e->conf, c.under)->at : e->plugin_acl;
         source_items_done(&c);
+    } else {
+        fault_locate(&c, why, at);
     }
     json_decref(c.record);
     return why;

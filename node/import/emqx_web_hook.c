@@ -83,6 +83,8 @@ static void web_hook_rule_take(struct emqx *e, const char *under, const char *pa
             event = v;
     if (is_text && !*first.value && !first.is_unsure) {
         hocon_leave_out(&e->conf, under, under, "it is off; nothing to do");
+    } else if (!action) {
+        hocon_lose(&e->conf, under, under, "it is not valid JSON with an \"action\"");
     } else if (!event) {
         hocon_lose(&e->conf, under, under, "the rules of Covey have no such event");
     } else if (first.is_unsure || (filter && (strpbrk(filter, "'\"\\") || filter[0] == '$'))) {
@@ -138,6 +140,9 @@ static const char *web_hook_convert(struct emqx *e)
         return "Covey sends a payload only as it is, or in Base64";
     if (old_url)
         import_remind(e->i, url->at, "the web hook gets the bodies of EMQX 4.3, and this file is older");
+    import_remind(e->i, url->at,
+                  "unlike EMQX, Covey retries a request of the web hook that fails or gets a 5xx, and later "
+                  "events wait behind it; let the server answer 2xx to an event that it cannot use");
     web_hook_connector_make(e, url);
     const char *payload =
         strcmp(encoding, "plain") == 0 ? ", payload" : ", base64_encode(payload) AS payload";

@@ -163,6 +163,17 @@ class Losses(Image):
         self.service({}, ports=["443:8883/tcp"])
         self.assert_broken("port 8883 has no certificate")
 
+    def test_a_note_has_the_line_and_the_cause(self) -> None:
+        start = "services:\n  mqtt:\n    image: emqx/emqx:4.3.22\n    env_file: env\n"
+        for line, note in (("AUTH__PGSQL__PASSWORD_HASH=sha265", "password_hash: must be"), ("AUTH__PGSQL__PASSWORD=${PW}", "docker compose config"),
+                           (f"AUTH__HTTP__AUTH_REQ={self.url}", "only if no other plugin checks clients"),
+                           ('WEB__HOOK__RULE__CLIENT__CONNECTED__1={"action": ', "not valid JSON"),
+                           (f"PROMETHEUS__PUSH__GATEWAY__SERVER={self.url}", f"{BROKEN}.*/api/v4/emqx_prometheus")):
+            with self.subTest(line):
+                said = self.run_import("emqx", {"compose.yaml": start}, {"env": f"EMQX_AUTH__PGSQL__DATABASE=d\nEMQX_WEB__HOOK__URL={self.url}\nEMQX_{line}\n"})
+                self.assertRegex(said, f"env:3: .*{note}")
+                self.assertIn("env:2: CHECK: unlike EMQX, Covey retries", said)
+
     def test_the_remedy_for_a_closed_listener_opens_no_other(self) -> None:
         self.run_import("emqx", {"emqx.conf": f"{TWO}listeners.tcp.default.authentication = [{MYSQL}]\n"})
         self.assert_broken("the listener tcp:inner refuses anonymous clients")
@@ -234,6 +245,11 @@ class BackEnd(Image):
         self.assertEqual((self.made("api-keys").splitlines()[1:], self.setting("api_key.bootstrap_file")), (["shop:s1:administrator"], "api-keys"))
         self.assert_broken("the application trial is left out")
         self.assertIn("the API key admin is left out", self.said)
+
+    def test_the_api_listens_although_no_application_is_converted(self) -> None:
+        apps = [{"id": "shop", "secret": "s", "status": True, "expired": 4102444800}]
+        self.run_import("emqx", {"emqx.conf": "listener.tcp.external = 1883\n", "export.json": json.dumps({"version": "4.3", "apps": apps, "auth_mnesia": []})})
+        self.assertEqual(self.setting("api_v4.bind"), "0.0.0.0:8081")
 
     def test_the_well_known_password_is_not_carried_over(self) -> None:
         self.service({}, ports=["8081:8081"])
