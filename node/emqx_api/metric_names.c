@@ -2,9 +2,10 @@
 #include "node/emqx_api/metric_names.h"
 
 const struct emqx_metric emqx_metrics[] = {
-    /* EMQX's connections include the sessions of offline clients. */
-    {"stats", "connections.count", .terms = {"sessions.count"}},
-    {"stats", "connections.max", .terms = {"sessions.max"}},
+    /* EMQX's connections include the sessions of offline clients. A connected client counts at its own node,
+       which need not have its session. */
+    {"stats", "connections.count", .terms = {"live_connections.count", "disconnected_sessions.count"}},
+    {"stats", "connections.max", .terms = {"live_connections.max", "disconnected_sessions.count"}},
     {"stats", .name = "live_connections.count", .only = EMQX_5},
     {"stats", .name = "live_connections.max", .only = EMQX_5},
     {"stats", .name = "sessions.count"},

@@ -185,6 +185,9 @@ class ThreeNodes(ApiClusterCase):
         rows = {row["node"]: row["metrics"] for row in v4("GET /metrics")["data"]}
         self.assertEqual({name: [rows[nodes.name(i)][f"packets.{name}"] for i in range(3)] for name in each},
                          {name: [n * len(clients), 0, 0] for name, n in each.items()})
+        stats = {row["node"]: row["stats"] for row in v4("GET /stats")["data"]}
+        for name in ("connections.count", "connections.max"):
+            self.assertEqual([stats[nodes.name(i)][name] for i in range(3)], [len(clients), 0, 0])
 
         def shared() -> int:
             return sum(row["stats"]["subscriptions.shared.count"] for row in v4("GET /stats")["data"])
