@@ -302,6 +302,7 @@ void emqx_ban_take(struct emqx *e, struct import_place at, const char *kind, con
     import_acl_add(e->i, &denial);
     import_widen(e->i, at,
                  "the ban of the %s \"%s\" is a denial in acl.conf now, without an end; the client can still "
-                 "log in; ban it again with covey ctl ban add",
-                 kind, who);
+                 "log in, and keeps the rights that a database or a token gives it; before clients connect, "
+                 "ban it again with covey ctl ban add %s '%s'",
+                 kind, who, kind, strchr(who, '\'') ? "NAME" : who);
 }

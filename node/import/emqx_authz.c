@@ -277,8 +277,8 @@ void emqx_authz(struct emqx *e)
     struct authz z = {.e = e, .given = emqx_file_find(e, EMQX_ACL)};
     if (e->plugin_acl.file && (e->i->acl_n || e->other_acl.file))
         import_widen(e->i, e->plugin_acl,
-                     "the ACL of this database may overrule the bans and denials at the top of acl.conf; see "
-                     "acl_after_file");
+                     "the ACL of this database may overrule the bans and denials at the top of acl.conf; "
+                     "only covey ctl ban add keeps a client out");
     superusers_take(e->i);
     unchecked_take(e);
     emqx_auto_subscribe(e);

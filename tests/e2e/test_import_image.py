@@ -305,6 +305,8 @@ class ExportOfEmqx5(Image):
         self.run_import("emqx", {"emqx_banned": Path(FILES, "mnesia", "emqx_banned").read_bytes(), "cluster.hocon": TWO})
         self.assertEqual(self.acl()[:4], ["deny client c1 all", "deny address 192.0.2.7 all", "deny address 2001:db8:0:0:0:0:0:7 all", "deny user anna all"])
         self.assertEqual((self.widenings().count("ban it again"), ADVICE in self.said), (4, False))
+        self.assertEqual(re.findall("covey ctl ban add (.*)", self.said),
+                         ["clientid 'c1'", "peerhost '192.0.2.7'", "peerhost '2001:db8:0:0:0:0:0:7'", "username 'anna'"])
         self.start_covey()
         self.assertEqual([self.may_publish(who, "t") for who in (ANNA, BOB)], [False, True])
 
