@@ -279,15 +279,26 @@ enum err lmdb_get(struct store_reader *base, enum store_table t, struct bytes ke
     return rc ? lmdb_err(rc) : read_run(&q, get);
 }
 
-static int cursor_renew(struct lmdb_store *s, struct lmdb_reader *r, enum store_table t)
+/* A new or renewed cursor reads the head of its table from the main tree. mdb_stat() does that first, because
+ * the guard would leak a cursor that is being made. */
+static int cursor_renew(struct lmdb_reader *r, enum store_table t)
 {
+    const MDB_dbi dbi = lmdb_store_of(r->base.store)->dbi[t];
     if (r->renewed & 1u << t)
         return MDB_SUCCESS;
-    int rc = r->cursors[t] ? mdb_cursor_renew(r->txn, r->cursors[t])
-                           : mdb_cursor_open(r->txn, s->dbi[t], &r->cursors[t]);
+    int rc = r->cursors[t] ? mdb_cursor_renew(r->txn, r->cursors[t]) : mdb_stat(r->txn, dbi, &(MDB_stat){0});
+    if (rc == MDB_SUCCESS && !r->cursors[t])
+        rc = mdb_cursor_open(r->txn, dbi, &r->cursors[t]);
     if (rc == MDB_SUCCESS)
         r->renewed |= 1u << t;
     return rc;
+}
+
+static int seek(void *ctx)
+{
+    const struct read *q = ctx;
+    const int rc = cursor_renew(q->reader, q->table);
+    return rc ? rc : move(ctx);
 }
 
 enum err lmdb_seek(struct store_reader *base, enum store_table t, struct bytes from, struct bytes *key,
@@ -302,9 +313,7 @@ enum err lmdb_seek(struct store_reader *base, enum store_table t, struct bytes f
                      .value_out = value};
     r->table = t;
     int rc = snapshot_mend(r);
-    if (rc == MDB_SUCCESS)
-        rc = cursor_renew(lmdb_store_of(base->store), r, t);
-    return rc ? lmdb_err(rc) : read_run(&q, move);
+    return rc ? lmdb_err(rc) : read_run(&q, seek);
 }
 
 enum err lmdb_next(struct store_reader *base, struct bytes *key, struct bytes *value)

@@ -62,6 +62,21 @@ static void test_a_page_that_hides_records_since_the_start_is_noticed(void **sta
     }
 }
 
+static void test_a_walk_fails_if_the_meta_pages_are_zeroed(void **state)
+{
+    static const uint8_t zeros[2 * PAGE];
+    struct rig *g = *state;
+    struct store_walk w = {.table = STORE_QUEUE};
+    image_save(&g->image, g->image.n);
+    struct store *s = place_open(&g->place);
+    file_patch(&g->image, 0, zeros, sizeof zeros);
+    assert_int_equal(store_look_begin(&w.reader, s), OK);
+    store_walk_next(&w);
+    assert_int_equal(w.result, ERR_CORRUPT);
+    store_look_end(w.reader);
+    store_close(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -69,6 +84,7 @@ int main(void)
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_page_that_hides_records_since_the_start_is_noticed, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(test_a_walk_fails_if_the_meta_pages_are_zeroed, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
