@@ -50,6 +50,9 @@ void salvage_pages_read(struct salvage *s, const struct lmdb_meta *checkpoint);
 
 /* salvage_leaf.c. `stored` ends with its checksum. */
 bool salvage_record_is_intact(enum store_table t, struct bytes key, struct bytes stored);
+/* Corrects one wrong bit in a small record whose loss would close the node or cost its votes. On success,
+ * *key and *stored point into `room`. */
+bool salvage_record_correct(struct buffer *room, enum store_table t, struct bytes *key, struct bytes *stored);
 struct lmdb_pages;
 /* Returns true if it has corrected a wrong bit in this copy of a leaf page. STORE_TABLES: the main tree. */
 bool salvage_leaf_correct(const struct lmdb_pages *f, enum store_table t, uint8_t *page);

@@ -26,6 +26,31 @@ bool salvage_record_is_intact(enum store_table t, struct bytes key, struct bytes
     return checksum(t, key, bytes_of(stored.p, n)) == be32_get(stored.p + n);
 }
 
+/* Each try weakens the checksum: at this size, one in a million records with more damage passes it. */
+enum { CORRECTED_BYTES_MAX = 512 };
+
+bool salvage_record_correct(struct buffer *room, enum store_table t, struct bytes *key, struct bytes *stored)
+{
+    if ((t != STORE_META && t != STORE_BANS) || !key->n || !stored->n ||
+        (uint64_t)key->n + stored->n > CORRECTED_BYTES_MAX)
+        return false;
+    buffer_reset(room);
+    buffer_put(room, *key);
+    buffer_put(room, *stored);
+    const struct bytes new_key = bytes_of(room->p, key->n),
+                       new_stored = bytes_of(room->p + key->n, stored->n);
+    for (size_t bit = 0; bit < 8 * (size_t)room->n; bit++) {
+        room->p[bit / 8] ^= (uint8_t)(1u << bit % 8);
+        if (salvage_record_is_intact(t, new_key, new_stored)) {
+            *key = new_key;
+            *stored = new_stored;
+            return true;
+        }
+        room->p[bit / 8] ^= (uint8_t)(1u << bit % 8);
+    }
+    return false;
+}
+
 /* Whether the entries fill the page exactly, in the order of their keys. */
 static bool leaf_is_consistent(const struct leaf *l)
 {

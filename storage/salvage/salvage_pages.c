@@ -123,7 +123,19 @@ static void damaged_note(struct page_search *p, struct tree_walk *w, const struc
     }
 }
 
-static bool table_record_take(struct page_search *p, struct tree_walk *w, const struct page_record *r)
+/* On success, r has the right key, and the value without its checksum. */
+static bool page_record_correct(struct salvage *s, enum store_table t, struct page_record *r)
+{
+    if (salvage_record_correct(&s->value, t, &r->key, &r->value))
+        r->value.n -= CHECKSUM_BYTES;
+    else if (t == STORE_JOURNAL && r->key.n == 8 && journal_ecc_correct(&s->value, r->key, r->value))
+        r->value = buffer_bytes(&s->value);
+    else
+        return false;
+    return true;
+}
+
+static bool table_record_take(struct page_search *p, struct tree_walk *w, struct page_record *r)
 {
     struct salvage *s = p->salvage;
     if (w->is_older) {
@@ -131,8 +143,7 @@ static bool table_record_take(struct page_search *p, struct tree_walk *w, const 
         return true;
     }
     const bool is_intact = salvage_record_is_intact(w->table, r->key, r->value);
-    if (!is_intact &&
-        !(w->table == STORE_JOURNAL && r->key.n == 8 && journal_ecc_correct(&s->value, r->key, r->value))) {
+    if (!is_intact && !page_record_correct(s, w->table, r)) {
         damaged_note(p, w, r);
         return false;
     }
@@ -141,7 +152,7 @@ static bool table_record_take(struct page_search *p, struct tree_walk *w, const 
     if (is_intact)
         salvage_place_put(s, w->table, r->key, record_place(r));
     else
-        salvage_value_put(s, w->table, r->key, buffer_bytes(&s->value));
+        salvage_value_put(s, w->table, r->key, r->value);
     s->losses.is_damaged |= !is_intact;
     w->is_unordered |= bytes_cmp(r->key, w->last) < 0;
     const struct bytes key = memtable_key(memtable_seek(s->records, w->table, r->key));
@@ -189,7 +200,7 @@ static struct page_record record_read(struct page_search *p, const uint8_t *page
 
 /* ---- trees ---- */
 
-static bool leaf_entry_take(struct page_search *p, struct tree_walk *w, const struct page_record *r)
+static bool leaf_entry_take(struct page_search *p, struct tree_walk *w, struct page_record *r)
 {
     return w->kind == WALK_TABLE  ? table_record_take(p, w, r)
            : w->kind == WALK_MAIN ? head_take(p, r)
@@ -214,7 +225,7 @@ static void entries_walk(struct page_search *p, struct tree_walk *w, const uint8
             page_walk(p, w, e.pgno, depth + 1);
             continue;
         }
-        const struct page_record r = record_read(p, page, pgno, &e);
+        struct page_record r = record_read(p, page, pgno, &e);
         if (leaf_entry_take(p, w, &r)) {
             w->found++;
             bits_set(p, p->used, pgno, 1);

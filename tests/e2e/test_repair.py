@@ -214,13 +214,19 @@ class RepairTest(PartitionCase):
         nodes.start([2]).await_state("safe")
         self.assertEqual({i: self.fetch(nodes[0], i) for i in IDS}, {i: (True, [payload_of(i)]) for i in IDS})
 
+    def test_one_wrong_bit_in_a_vote_and_in_its_duplicate_is_corrected(self) -> None:
+        self.damage_vote(1, "keeps_votes=true")
+
     def test_a_store_that_has_lost_a_vote_with_its_duplicate_gives_up_its_votes(self) -> None:
+        self.damage_vote(2, "keeps_votes=false")
+
+    def damage_vote(self, bits: int, logged: str) -> None:
         nodes = self.stopped_cluster()
         for key in (b"g\x03", b"G\x03"):
             head = b"\0\0\2\0" + key       # a record's flags, the length of its key, and the key
-            flip(nodes[0], [place + len(head) for place in places_with(nodes[0], head)])
+            flip(nodes[0], [place + len(head) + i for place in places_with(nodes[0], head) for i in range(bits)])
         nodes.start().await_state("safe")
-        self.assertIn("keeps_votes=false", nodes[0].log())
+        self.assertIn(logged, nodes[0].log())
         self.assertEqual({i: self.fetch(nodes[0], i) for i in IDS}, {i: (True, [payload_of(i)]) for i in IDS})
 
     def test_a_message_waits_for_the_node_that_is_down_and_the_scrub_mends_a_page(self) -> None:

@@ -273,8 +273,14 @@ class SingleNode(SalvageCase):
         self.assertIn("The switch authorization stays on.", report)
         self.connected(self.it.start()).subscribe("payroll/#", expect=[0x87])
 
-    def test_a_damaged_acl_entry_needs_consent(self) -> None:
+    def test_one_wrong_bit_in_an_acl_entry_is_corrected(self) -> None:
         flip_everywhere(self.path, b"payroll")
+        self.assertNotIn("lost: ", self.salvage())
+        self.connected(self.it.start()).subscribe("payroll/#", expect=[0x87])
+
+    def test_a_damaged_acl_entry_needs_consent(self) -> None:
+        for text in (b"payroll", b"ayroll"):
+            flip_everywhere(self.path, text)
         self.assertRegex(self.salvage(status=1), r'(?s)lost: "devices/.*' + ACCEPT)
 
     def test_it_checks_for_room_and_keeps_the_owner(self) -> None:
