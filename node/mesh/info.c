@@ -19,6 +19,7 @@ static void peer_info(const struct mesh *m, const struct peer *p, struct mesh_pe
     memcpy(out->link_why, p->link_why, sizeof out->link_why);
     out->version = p->version;
     out->features = p->features;
+    out->transfers = p->transfers_heard;
     out->routes = p->take.count;
     out->routes_complete = p->take.is_complete;
     out->routes_acked = p->feed.acked;
@@ -30,12 +31,19 @@ static void peer_info(const struct mesh *m, const struct peer *p, struct mesh_pe
     out->owed_bytes = peers_get(&m->view->owed_bytes[p->number]);
 }
 
+uint8_t mesh_transfers(const struct mesh *m)
+{
+    return (uint8_t)((peers_get(&m->view->shards_importing) ? MESH_IMPORTS_SESSIONS : 0) |
+                     (retained_is_complete(m) ? 0 : MESH_FETCHES_RETAINED));
+}
+
 void mesh_info(struct mesh *m, struct mesh_info *out)
 {
     *out = (struct mesh_info){.self = *members_self(m->members),
                               .is_ready = mesh_is_ready(m),
                               .retained_complete = retained_is_complete(m),
                               .retained_caught_up = retained_has_caught_up(m),
+                              .transfers = mesh_transfers(m),
                               .is_draining = m->drain_per_s > 0,
                               .is_held = m->hold_until_ms != 0,
                               .drain_left = drain_left(m),

@@ -165,6 +165,9 @@ void mesh_hold(struct mesh *m, uint32_t ms);
  * ERR_NOTFOUND: no stranger has that address. ERR_AGAIN: the node is not held. */
 MUST_USE enum err mesh_merge(struct mesh *m, const struct net_addr *stranger);
 
+/* Why some data may still be on a single disk. Nodes tell each other these bits; 0.3.0 ignores them. */
+enum mesh_transfer { MESH_IMPORTS_SESSIONS = 1, MESH_FETCHES_RETAINED = 2 };
+
 /* What this node believes about a peer. */
 struct mesh_peer_info {
     struct member member;
@@ -176,6 +179,7 @@ struct mesh_peer_info {
     uint64_t features;
     uint64_t routes; /* of the peer, here */
     bool routes_complete;
+    uint8_t transfers;     /* enum mesh_transfer, as last heard */
     uint64_t routes_acked; /* of our changes, by the peer */
     uint64_t ring_bytes;
     uint64_t forwarded, received; /* messages */
@@ -208,6 +212,7 @@ struct mesh_info {
     bool is_ready;
     bool retained_complete;  /* the other nodes' retained messages are here, or nobody waits for them */
     bool retained_caught_up; /* it knows of no retained change that it or a linked peer has missed */
+    uint8_t transfers;       /* enum mesh_transfer */
     bool is_draining;
     uint64_t drain_left; /* connections and sessions still to be moved; while it is held, connections */
     uint64_t route_seq, routes;

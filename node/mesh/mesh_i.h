@@ -53,7 +53,8 @@ struct peer {
     uint64_t unlinked_ms; /* monotonic */
     uint32_t version;
     uint64_t features;
-    uint8_t room; /* enum link_room that the shards were told */
+    uint8_t room;                            /* enum link_room that the shards were told */
+    uint8_t transfers_told, transfers_heard; /* enum mesh_transfer, on the latest connection */
 
     /* routes */
     struct routefeed feed;
@@ -259,6 +260,8 @@ bool shard_frames_on_frame(struct mesh *m, struct peer *p, struct bytes body);
 /* ---- wire.c: frames in and out -------------------------------------------------------------------- */
 void wire_close(struct wire *w, const char *why);
 void wire_tick(struct wire *w);
+/* The bits of enum mesh_transfer for this node. */
+uint8_t mesh_transfers(const struct mesh *m);
 /* One sequenced frame, in dispatch.c. False: malformed. */
 bool peer_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes body);
 void push_pull_send(struct mesh *m, struct peer *p, enum rpc_op op);

@@ -242,6 +242,16 @@ static void skew_take(const struct wire *w, const struct rpc_resume *r)
     p->skew_ms = m->now_ms;
 }
 
+static void transfers_tell(struct wire *w)
+{
+    const uint8_t transfers = mesh_transfers(w->mesh);
+    if (transfers == w->peer->transfers_told)
+        return;
+    w->peer->transfers_told = transfers;
+    link_push_control(&w->peer->link, RPC_PING, bytes_of(&transfers, 1));
+    mark_dirty(w);
+}
+
 static void on_resume(struct wire *w, struct bytes body)
 {
     struct mesh *m = w->mesh;
@@ -275,6 +285,8 @@ static void on_resume(struct wire *w, struct bytes body)
         w->rx_number = 0;
         peer_on_reset(m, p);
     }
+    p->transfers_told = p->transfers_heard = 0;
+    transfers_tell(w);
     mark_dirty(w);
 }
 
@@ -292,6 +304,8 @@ static void on_control(struct wire *w, unsigned op, struct bytes body)
             refuse(w, "a malformed ACK");
         break;
     case RPC_PING:
+        if (body.n == 1)
+            w->peer->transfers_heard = body.p[0];
         if (body.n == 8) /* older nodes send none */
             mesh_stamp_see(w->mesh, be64_get(body.p));
         break;
@@ -464,6 +478,7 @@ void wire_tick(struct wire *w)
         wire_close(w, "silent");
         return;
     }
+    transfers_tell(w);
     if (m->now_ms - w->tx_ms >= m->conf.ping_ms) {
         be64_put(stamp, mesh_stamp(m));
         link_push_control(&w->peer->link, RPC_PING, bytes_of(stamp, sizeof stamp));

@@ -164,4 +164,10 @@ void survey_status(const struct survey *s, struct replication_status *out)
     out->partitions_n = s->groups_n;
     for (uint32_t i = 0; i < s->groups_n; i++)
         group_describe(s, i, out);
+    for (uint32_t i = 0; i < s->members_n && out->state == REPLICATION_SAFE; i++) {
+        out->nodes[i].imports_sessions = s->members[i].imports_sessions;
+        out->nodes[i].fetches_retained = s->members[i].fetches_retained;
+        if (s->members[i].imports_sessions || s->members[i].fetches_retained)
+            out->state = REPLICATION_DEGRADED;
+    }
 }

@@ -16,8 +16,9 @@ struct survey_member {
     uint64_t key;            /* among Raft's members */
     struct net_addr address; /* port 0: Raft has no link to it */
     bool is_linked, is_dead;
-    bool has_left;    /* it may still run, but is about to stop */
-    bool is_old;      /* when it was last linked, it ran a release without partitions */
+    bool has_left; /* it may still run, but is about to stop */
+    bool is_old;   /* when it was last linked, it ran a release without partitions */
+    bool imports_sessions, fetches_retained;
     uint64_t away_ms; /* how long it has had no link, at most since this node's start */
 };
 

@@ -18,6 +18,8 @@ static struct survey_member member_of(const struct mesh_peer_info *p, uint64_t s
                                   .is_dead = is_dead,
                                   .has_left = p->member.state == MEMBER_LEFT,
                                   .is_old = p->version && !has_raft,
+                                  .imports_sessions = p->transfers & MESH_IMPORTS_SESSIONS,
+                                  .fetches_retained = p->is_linked && p->transfers & MESH_FETCHES_RETAINED,
                                   .away_ms = is_dead ? now_ms - since_ms : 0};
 }
 
@@ -26,6 +28,8 @@ void survey_members_take(struct survey *s, const struct mesh_info *info, uint64_
 {
     s->members[0] = (struct survey_member){info->self.name, placement_key(info->self.name), info->self.addr,
                                            .is_linked = true, .has_left = info->self.state == MEMBER_LEFT};
+    s->members[0].imports_sessions = info->transfers & MESH_IMPORTS_SESSIONS;
+    s->members[0].fetches_retained = info->transfers & MESH_FETCHES_RETAINED;
     s->members_n = 1;
     for (const struct mesh_peer_info *p = info->peers; p < info->peers + info->peers_n; p++) {
         uint32_t at = 0;

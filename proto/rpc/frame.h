@@ -17,7 +17,7 @@ enum { RPC_FRAME_HEADER_N = 5 };
     X(HELLO, 1)  /* Hello: who is there; the first frame of both */                           \
     X(RESUME, 2) /* Resume: what of yours I have; the second frame of both */                 \
     X(ACK, 3)    /* 8 bytes: the highest number received; cumulative */                       \
-    X(PING, 4)   /* be64 stamp (node/kit/hlc.h), or empty; on a link that is idle */          \
+    X(PING, 4)   /* if idle: be64 stamp (node/kit/hlc.h), or empty; or u8 mesh_transfer */    \
     X(BYE, 5)    /* Bye: why the connection ends */                                           \
     /* sequenced */                                                                           \
     X(PUSH_PULL, 16)        /* members as the sender sees them (cluster/core/member.h) */     \

@@ -377,6 +377,26 @@ class TestCluster(BackupCase):
         work([worker], lambda: 200 in worker.done)
         self.assertEqual(worker.done, list(range(201)))
 
+    def test_a_restored_cluster_that_says_safe_survives_the_loss_of_the_restored_node(self) -> None:
+        node, names = self.node(UNBOUNDED), [f"away{n}" for n in range(200)]
+        for name in names:
+            self.away(node, name, "t", 1)
+        self.flood(node, "t", range(20))
+        self.ok(node, "ctl", "backup", self.path)
+        node.stop()
+        nodes = self.cluster(3, {**UNBOUNDED, "cluster.without_majority": "refuse"}, start=False)
+        self.ok(nodes[0], "restore", self.path)
+        for member in nodes:
+            member.spawn()
+        for member in nodes:
+            member.wait_ready()
+        until(lambda: nodes.state(1) == "safe", 90, nodes.log)
+        self.assertEqual(local_sessions(nodes[0]), 0)
+        nodes[0].kill()
+        nodes.await_state("degraded")
+        for name in names[::20]:
+            self.assertEqual(int(self.stored(nodes[1], name).recv_publish("t", timeout=30).payload), 0)
+
     def test_all_that_was_acknowledged_before_is_in_a_cluster_of_another_size(self) -> None:
         nodes = self.replicated(UNBOUNDED)
         readers = [f"reader{n}" for n in range(8)]

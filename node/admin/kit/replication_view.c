@@ -20,6 +20,14 @@ uint32_t replication_count(const struct replication_status *s, enum replication_
     return n;
 }
 
+static const struct replication_node *transferring_node(const struct replication_status *s)
+{
+    for (const struct replication_node *n = s->nodes; n < s->nodes + s->nodes_n; n++)
+        if (n->imports_sessions || n->fetches_retained)
+            return n;
+    return NULL;
+}
+
 const char *replication_sentence(char out[ALARM_MESSAGE_MAX], const struct replication_status *s)
 {
     static const char *const rests[] = {
@@ -31,7 +39,12 @@ const char *replication_sentence(char out[ALARM_MESSAGE_MAX], const struct repli
         return "the loss of any one node would be survived";
     if (s->state == REPLICATION_UPGRADING)
         return "not replicated until all nodes run this release";
-    if (s->state == REPLICATION_UNFOUNDED)
+    const struct replication_node *busy = transferring_node(s);
+    if (busy && busy->imports_sessions)
+        snprintf(out, ALARM_MESSAGE_MAX, "%s has sessions that are not replicated yet", busy->name);
+    else if (busy)
+        snprintf(out, ALARM_MESSAGE_MAX, "%s is still fetching the retained messages", busy->name);
+    else if (s->state == REPLICATION_UNFOUNDED)
         snprintf(out, ALARM_MESSAGE_MAX, "not replicated until %u nodes have met",
                  s->expect < 2 ? 2 : s->expect / 2 + 1);
     else

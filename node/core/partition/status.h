@@ -39,7 +39,7 @@ struct replicated_file {
 };
 
 struct replication_status {
-    enum replication_state state; /* the gravest of the partitions, if there are any */
+    enum replication_state state; /* at least the gravest of the partitions, if there are any */
     uint32_t expect;              /* the size of the cluster */
     bool awaits_leaders;          /* it refuses without a majority, and has reached none since its start */
     bool refuses;                 /* cluster.without_majority */
@@ -53,7 +53,9 @@ struct replication_status {
     struct replication_node {
         char name[MEMBER_NAME_MAX];
         uint32_t leads, copies;
-        bool is_up;                 /* it is linked, and has not left */
+        bool is_up; /* it is linked, and has not left */
+        /* Why the state is degraded though all partitions are safe. Set for one node at most. */
+        bool imports_sessions, fetches_retained;
     } nodes[REPLICATION_NODES_MAX]; /* the first is this node */
     struct partition_status {
         enum replication_state state;

@@ -79,6 +79,23 @@ static void the_state_says_whether_another_loss_is_survived(void **state)
     assert_int_equal(state_now(), REPLICATION_LOST);
 }
 
+static void no_node_is_safe_while_a_member_has_data_to_transfer(void **state)
+{
+    (void)state;
+    for (struct survey_member *m = s.members; m < s.members + s.members_n; m++) {
+        m->imports_sessions = true;
+        assert_int_equal(state_now(), REPLICATION_DEGRADED);
+        m->imports_sessions = false;
+        m->fetches_retained = true;
+        assert_int_equal(state_now(), REPLICATION_DEGRADED);
+        m->fetches_retained = false;
+        assert_int_equal(state_now(), REPLICATION_SAFE);
+    }
+    s.members[0].imports_sessions = true;
+    s.lost = 1;
+    assert_int_equal(state_now(), REPLICATION_LOST);
+}
+
 static void a_partition_is_unavailable_until_its_routes_are_known(void **state)
 {
     (void)state;
@@ -178,6 +195,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(clients_wait_for_the_slowest_group_with_either_policy, setup),
         cmocka_unit_test_setup(the_state_says_whether_another_loss_is_survived, setup),
+        cmocka_unit_test_setup(no_node_is_safe_while_a_member_has_data_to_transfer, setup),
         cmocka_unit_test_setup(a_partition_is_unavailable_until_its_routes_are_known, setup),
         cmocka_unit_test_setup(a_node_spills_when_cut_off_and_serves_when_the_others_are_dead, setup),
         cmocka_unit_test_setup(voters_that_have_lost_their_disks_count_as_dead, setup),
