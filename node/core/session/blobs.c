@@ -223,6 +223,23 @@ void blobs_seal(struct persist *p, struct store_batch *b)
 
 /* ---- reading ---- */
 
+/* A head grows with the number of queues, and each read verifies all of it. So it is read only for a blob of
+ * 0.3.0, whose chunks do not end with its length. */
+static bool blob_length_find(struct store_reader *r, struct bytes chunk, size_t *out)
+{
+    uint8_t key[BLOB_KEY_MAX];
+    struct bytes messages, head;
+    if (blob_chunk_split(chunk, &messages)) {
+        *out = be32_get(messages.p + messages.n - 4);
+        return true;
+    }
+    if (chunk.n < 1 + BLOB_ID_N ||
+        store_get(r, STORE_BLOBS, blob_key(key, BLOB_HEAD, chunk.p + 1), &head) != OK || head.n < 4)
+        return false;
+    *out = be32_get(head.p);
+    return true;
+}
+
 bool blob_chunk_expand(struct store_reader *r, struct bytes *chunk, struct buffer *room)
 {
     uint8_t key[BLOB_KEY_MAX];
@@ -230,10 +247,9 @@ bool blob_chunk_expand(struct store_reader *r, struct bytes *chunk, struct buffe
     if (!chunk->n || chunk->p[0] != CHUNK_OF_BLOB)
         return true;
     const uint8_t *id = chunk->p + 1;
-    if (chunk->n < 1 + BLOB_ID_N || store_get(r, STORE_BLOBS, blob_key(key, BLOB_HEAD, id), &value) != OK ||
-        value.n < 4)
+    size_t n;
+    if (!blob_length_find(r, *chunk, &n))
         return false;
-    const size_t n = be32_get(value.p);
     *buffer_add(room, 1) = CHUNK_VERSION;
     buffer_put(room, bytes_of(id + BLOB_ID_N, chunk->n - 1 - BLOB_ID_N));
     for (size_t at = 0; at < n; at += PIECE_BYTES) {

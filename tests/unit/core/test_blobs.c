@@ -197,6 +197,17 @@ static void a_blob_with_the_same_hash_and_other_bytes_gets_no_chunk(void **state
     device_takes(b, 1);
 }
 
+/* The head lists all queues, so reading it for each of them would take quadratic time. */
+static void a_queue_is_loaded_without_the_head(void **state)
+{
+    struct broker *b = *state;
+    device_subscribes(b, 0);
+    broker_commit(b);
+    blob_row_visit(b, 0, bytes_str("?"));
+    broker_restart(b);
+    device_takes(b, 0);
+}
+
 static void a_failed_batch_leaves_the_blob_as_it_was(void **state)
 {
     struct broker *b = *state;
@@ -253,6 +264,7 @@ int main(void)
         BLOB_TEST(a_sweep_keeps_the_blob_of_a_batch_in_flight),
         BLOB_TEST(a_blob_that_the_batch_deletes_gets_no_chunk),
         BLOB_TEST(a_blob_with_the_same_hash_and_other_bytes_gets_no_chunk),
+        BLOB_TEST(a_queue_is_loaded_without_the_head),
         BLOB_TEST(a_failed_batch_leaves_the_blob_as_it_was),
         BLOB_TEST(a_head_forgets_the_chunks_that_are_gone),
         BLOB_TEST(a_full_head_is_followed_by_a_second_blob),
