@@ -266,6 +266,8 @@ static inline bool is_out(struct shard *sh, struct publication *p, struct subscr
 {
     if (unlikely(sub->pass != sh->gate.pass) && !lets_pass(sh, p, sub))
         return true;
+    if (unlikely(sh->replays_holding))
+        p->look |= DELIVER_BEHIND;
     if (p->origin != sub->session->number || !p->origin)
         return false;
     if (!sub->no_local && !sh->settings->ignore_loop_deliver) /* [MQTT-3.8.3-3] */

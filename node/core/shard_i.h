@@ -99,6 +99,7 @@ struct shard {
     struct payloads payloads;
     struct list dirty;           /* connections */
     struct list replays;         /* that wait for retained messages to be stored */
+    uint32_t replays_holding;    /* that hold live messages aside */
     struct list replays_tired;   /* that go on in the next turn */
     bool replays_are_called;     /* in which they are looked at */
     uint64_t retained_mail_seen; /* changes by other shards whose live messages have come */

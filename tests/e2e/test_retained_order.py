@@ -70,3 +70,20 @@ class ClusterOrder(ClusterCase):
         pub, sub = self.connected(nodes[0]), subscriber(self, nodes[2])
         for i in range(TRIES):
             change_amid_subscribe(self, pub, sub, nodes[2], i % 2)
+
+    def test_no_topic_overtakes_one_that_is_subscribed_again(self) -> None:
+        nodes = self.cluster(3)
+        client = subscriber(self, nodes[0], props=LONG)
+        client.subscribe(["a", "b"], 1)
+        payloads = [b"%d" % n for n in range(10)]
+        pub = self.connected(nodes[1])
+        for _ in range(TRIES):
+            client.send(subscribe(client.pid(), [("a", 1)]))
+            pub.send(*(publish("ab"[n % 2], payload, 1, pub.pid()) for n, payload in enumerate(payloads)))
+            seen = []
+            for _ in payloads:
+                seen.append(client.take(lambda p: p.type == PUBLISH))
+                client.accept(seen[-1])
+                pub.take(lambda p: p.type == PUBACK)
+            client.take(lambda p: p.type == SUBACK)
+            self.assertEqual([p.payload for p in seen], payloads)

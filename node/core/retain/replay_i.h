@@ -6,7 +6,7 @@
  * meet them (replay_live.c), and which subscriptions these are for (replay_find.c).
  *
  *     waits: for the peers to know the route, then for every change that was under way to be stored
- *       |    live messages of its subscriptions are held aside
+ *       |    live messages of its subscriptions are held aside, and so are all that follow them
  *       v
  *     runs:  a piece a turn, as the client takes them; before a live message the retained one of its topic
  *

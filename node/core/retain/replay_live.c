@@ -99,6 +99,13 @@ static void aside_forget(struct replay_aside *a)
     a->ids = NULL;
 }
 
+static void aside_bytes_set(struct replay *r, size_t bytes)
+{
+    r->conn->shard->replays_holding -= r->aside_bytes > 0;
+    r->conn->shard->replays_holding += bytes > 0;
+    r->aside_bytes = bytes;
+}
+
 /* One that cannot wait does not pass those that do: they leave before it. What is left of them is what their
  * publishers wait for. False: there were none. */
 static bool aside_hurry(struct shard *sh, struct replay *r)
@@ -118,11 +125,11 @@ static bool aside_hurry(struct shard *sh, struct replay *r)
     }
     r->aside_n = left;
     r->fenced_n = 0;
-    r->aside_bytes = 0;
+    aside_bytes_set(r, 0);
     return is_any;
 }
 
-/* Other subscriptions of the session go on as ever. */
+/* Whether the retained message of the topic is still to be sent. */
 static bool is_awaited(const struct shard *sh, struct replay *r, struct bytes topic)
 {
     uint64_t hash = hash_of(sh, topic);
@@ -142,7 +149,9 @@ bool replay_on_live(struct shard *sh, struct publication *p, struct session *s, 
             publication_encode_anew(p);
         return false;
     }
-    if (!is_awaited(sh, r, p->m.topic))
+    /* No topic overtakes a message that waits. Shared subscriptions have an order of their own. */
+    const bool is_behind = r->aside_bytes && !p->alone;
+    if (!is_behind && !is_awaited(sh, r, p->m.topic))
         return false;
     struct msg *m = can_wait(p, s, r) ? publication_msg(sh, p) : NULL;
     if (!m) {
@@ -162,7 +171,7 @@ bool replay_on_live(struct shard *sh, struct publication *p, struct session *s, 
         .hold = p->hold,
         .retain = how->retain,
     };
-    r->aside_bytes += msg_size(m);
+    aside_bytes_set(r, r->aside_bytes + msg_size(m));
     p->receivers++;
     return true;
 }
@@ -182,7 +191,7 @@ static struct replay_aside *aside_take(struct replay *r, uint32_t *n)
     *n = r->aside_n;
     r->aside = NULL;
     r->aside_n = r->aside_cap = r->fenced_n = 0;
-    r->aside_bytes = 0;
+    aside_bytes_set(r, 0);
     return all;
 }
 
