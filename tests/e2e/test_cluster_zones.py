@@ -10,7 +10,7 @@ WAIT = 60
 
 class Zones(ClusterCase):
     def test_two_zones_raise_an_alarm_and_a_third_one_ends_it(self) -> None:
-        nodes = self.cluster(4, each={i: {"cluster.zone": zone} for i, zone in enumerate("aabb")})
+        nodes = self.cluster(4, each={i: {"cluster.zone": zone} for i, zone in enumerate(["a", "a", "b ", "b"])})
 
         def at_risk() -> dict[str, int]:
             return {row["zone"]: row["partitions_at_risk"] for row in json.loads(nodes[0].ask("api", "/cluster/zones"))}

@@ -154,10 +154,11 @@ static void unit_judge(struct config_build *b, const char *where, const char *pa
                           n, n, n);
 }
 
-/* URLs, hosts and the names of claims never have padding. */
+/* URLs, hosts, zones and the names of claims never have padding. */
 static bool is_trimmed_key(const struct config_key *key)
 {
-    static const char *const patterns[] = {"*url", "*proxy", "*.issuer", "*_claim", "cluster.dns.name"};
+    static const char *const patterns[] = {"*url",    "*proxy",           "*.issuer",
+                                           "*_claim", "cluster.dns.name", "cluster.zone"};
     for (size_t i = 0; key->type == CONFIG_STRING && i < array_len(patterns); i++)
         if (fnmatch(patterns[i], key->path, 0) == 0)
             return true;
