@@ -321,8 +321,8 @@ static void an_outbox_loads_in_slices(void **state)
 {
     (void)state;
     peer_lead();
-    for (uint8_t id = 1; id <= CLIENTS; id++) {
-        const uint8_t packet[] = {PACKET_PUBLISH << 4 | 4, 5, 0, 1, 'u', 0, id};
+    for (unsigned id = 1; id <= CLIENTS; id++) {
+        const uint8_t packet[] = {PACKET_PUBLISH << 4 | 4, 5, 0, 1, 'u', 0, (uint8_t)id};
         PEER_SEND(packet, TUNNEL, .packet = bytes_of(packet, sizeof packet));
     }
     settle();
