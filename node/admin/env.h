@@ -155,6 +155,7 @@ struct admin_env {
     struct conflicts conflicts;
     bool awaits_access;        /* it has joined by a token, and lacks the members' access control so far */
     bool awaits_intact_peer;   /* see GATE_PEER_DAMAGE */
+    bool awaits_alarm_check;   /* no tick has run since the start */
     struct damage *damage;     /* NULL while the node stops */
     unsigned closes;           /* what the node refuses because of damage: CLOSES_CLIENTS, CLOSES_API */
     uint64_t started_ms;       /* monotonic, of the node's start */

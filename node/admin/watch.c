@@ -14,18 +14,23 @@ struct watch {
     struct event *tick;
 };
 
-static void on_tick(evutil_socket_t fd, short what, void *arg)
+void watch_check(struct admin_env *env)
 {
-    struct watch *w = arg;
-    struct admin_env *env = w->env;
     uint64_t now_ms = wall_ms();
-    (void)fd;
-    (void)what;
+    env->awaits_alarm_check = false;
     alarms_begin(&env->alarms);
     modules_each (m)
         if (m->tick)
             m->tick(env, now_ms);
     alarms_end(&env->alarms, now_ms);
+}
+
+static void on_tick(evutil_socket_t fd, short what, void *arg)
+{
+    const struct watch *w = arg;
+    (void)fd;
+    (void)what;
+    watch_check(w->env);
 }
 
 static void on_alarm(void *env, const struct alarm *alarm)
@@ -40,6 +45,7 @@ struct watch *watch_new(struct admin_env *env)
     static const struct timeval every = {1, 0};
     struct watch *w = mem_zalloc(sizeof *w);
     w->env = env;
+    env->awaits_alarm_check = true;
     env->alarms.log = env->conf.log;
     env->alarms.tell = on_alarm;
     env->alarms.tell_ctx = env;

@@ -10,5 +10,7 @@ struct watch;
 
 struct watch *watch_new(struct admin_env *env);
 void watch_free(struct watch *w); /* NULL is fine */
+/* Runs the tick of each module now. */
+void watch_check(struct admin_env *env);
 
 #endif

@@ -278,6 +278,11 @@ class SingleNode(SalvageCase):
         self.assertNotIn("lost: ", self.salvage())
         self.connected(self.it.start()).subscribe("payroll/#", expect=[0x87])
 
+    def test_the_first_answer_of_health_names_the_old_store(self) -> None:
+        flip_everywhere(self.path, b"payroll")
+        self.salvage()
+        self.assertIn("store_set_aside", self.it.start().ask("health"))
+
     def test_a_damaged_acl_entry_needs_consent(self) -> None:
         for text in (b"payroll", b"ayroll"):
             flip_everywhere(self.path, text)

@@ -4,8 +4,9 @@
 #include "node/admin/health/alarm_help.h"
 #include "node/admin/kit/replication_view.h"
 #include "node/admin/module.h"
-#include "node/io/access/authn.h"
+#include "node/admin/watch.h"
 #include "node/io/access/acl_file.h"
+#include "node/io/access/authn.h"
 #include "node/io/devices/registry.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -269,6 +270,8 @@ json_t *health_report(struct admin_env *env)
     json_t *report = json_pack("{so sb s[] s[]}", "node", json_of_str(node_conf(env->conf.node)->name),
                                "healthy", true, "problems", "notices");
     struct health h;
+    if (env->awaits_alarm_check)
+        watch_check(env);
     health_judge(env, &h);
     for (const struct health_finding *f = h.findings; f < h.findings + h.n; f++)
         report_add(report, f->alarm ? f->alarm->name : "not ready", f->message, ALARM_WARNING);
