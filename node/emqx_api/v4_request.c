@@ -9,7 +9,7 @@
 
 /* ---- the request ---------------------------------------------------------------------------------- */
 
-/* Of two parameters with one name the first counts, so the query does not override the path. */
+/* The first parameter with a name counts, so the query does not override the path. */
 static bool param_add(void *params, const char *name, const char *value, struct text *why)
 {
     (void)why;

@@ -122,7 +122,7 @@ static bool entries_tile_page(const struct lmdb_pages *f, const uint8_t *page)
            ends == filled;
 }
 
-/* No checksum confirms this, but a wrong result would only be another wrong pointer. */
+/* No checksum confirms a corrected branch, but a wrong result would only be another wrong pointer. */
 bool salvage_branch_correct(const struct lmdb_pages *f, uint8_t *page)
 {
     const struct lmdb_page_head head = lmdb_page_head(page);

@@ -11,7 +11,7 @@
 
 enum { ROUTE_PAGE_BYTES = 256 << 10, ROUTE_PAGES_A_SLICE = 4 };
 
-/* What a node gets next. From HAS_DIGEST on, it gets the changes of each announcement. */
+/* A node's progress in getting the routes. From HAS_DIGEST on, it gets the changes of each announcement. */
 enum follower_state {
     WANTS_SNAPSHOT,
     SNAPSHOT_IS_SEALED,

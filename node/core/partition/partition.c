@@ -81,7 +81,7 @@ static bool sessions_drop(struct partition *p, int32_t *work)
     return p->close_at == sh->session_slots.n;
 }
 
-/* It has no sessions. */
+/* The partition must have no sessions left. */
 static void partition_free(struct partition *p)
 {
     announcer_fini(p);

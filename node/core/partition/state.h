@@ -239,7 +239,7 @@ static inline bool link_has_verdicts(const struct partitions *all, uint32_t peer
     return all->links[peer].state == PEER_LINK_UP && all->links[peer].features & RPC_FEATURE_VERDICTS;
 }
 
-/* Of two leaderships of one partition. */
+/* Both leaderships must be of the same partition. */
 static inline bool leadership_eq(const struct leadership *a, const struct leadership *b)
 {
     return a->group_id == b->group_id && a->epoch == b->epoch;

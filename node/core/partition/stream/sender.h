@@ -38,7 +38,7 @@ void source_publish(struct source *s, struct publication *p, const struct destin
 void source_init_local(struct source *s, struct shard *sh);
 /* Fills the send queues from the outbox, when the node starts. */
 MUST_USE enum err source_load(struct source *s, struct store_reader *reader);
-/* The same for a partition that is loading, until *work is used up. */
+/* Fills the send queues from the outbox of a loading partition, until *work is used up. */
 MUST_USE enum err source_load_slice(struct source *s, struct outbox_place *at, int32_t *work);
 /* Drops all send queues, and tells nobody. */
 void source_fini(struct source *s);
