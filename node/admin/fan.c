@@ -16,7 +16,7 @@
 struct fan {
     struct api_call *head;
     json_t *nodes; /* to be asked */
-    json_t *parts;
+    json_t *parts; /* in the order of nodes, however the answers arrive */
     json_t *missing;
     uint32_t waiting;
     unsigned presence; /* API_CLIENT: of the nodes that have answered */
@@ -199,7 +199,11 @@ static void part_take(const struct part *p, int status, json_t *answer)
         json_put(o, "node", json_of_str(part_node(p)));
         json_put(o, "status", json_integer(status));
         json_put(o, "answer", answer ? json_incref(answer) : json_null());
-        json_push(f->parts, o);
+        json_put(o, "at", json_integer((json_int_t)p->at));
+        size_t i = json_array_size(f->parts);
+        while (i && json_int(json_array_get(f->parts, i - 1), "at", 0) > (int64_t)p->at)
+            i--;
+        json_array_insert_new(f->parts, i, o);
     }
 }
 
