@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Judges a history: what Covey's documents promise, and the exceptions that they name. No I/O.
+"""Judges a transcript: what Covey's documents promise, and the exceptions that they name. No I/O.
 
 rules.py has the breaches and the exceptions, each rules_*.py one part of the promises.
 """
 from facts import Facts
-from history import Event, Unrest
+from transcript import Event, Unrest
 from rules import BREACHES, EXCEPTIONS, UNJUDGED, Breach, Judgement
 from rules_clean import CleanSessions
 from rules_progress import Progress

@@ -2,7 +2,7 @@
 """An MQTT client that keeps its side of a session as the standard says, whatever happens to its connections.
 
 It repeats PUBLISH with DUP and PUBREL when a session was present, gives up what was under way when it was not, and tells
-the application of a QoS 2 message once. All that it sees goes into the history.
+the application of a QoS 2 message once. All that it sees goes into the transcript.
 """
 import asyncio
 from dataclasses import dataclass, field
@@ -11,8 +11,8 @@ from typing import Callable
 import world  # it finds wire.py
 import wire
 from features import LOGIN, Features
-from history import (DELAY_SECONDS, DELAYED, Answered, Connected, Connecting, Ended, Event, GivenUp, Got, Sent, Subscribed, Subscribing,
-                     Unread, Willing)
+from transcript import (DELAY_SECONDS, DELAYED, Answered, Connected, Connecting, Ended, Event, GivenUp, Got, Sent, Subscribed, Subscribing,
+                        Unread, Willing)
 
 CONNACK_SECONDS_MAX = 3.0
 PING_SECONDS, SILENT_SECONDS_MAX = 1.0, 3.5

@@ -15,7 +15,7 @@ from typing import Callable
 import wire
 from client import Client, Plan
 from features import Features
-from history import DELAYED, REQUESTED, Event
+from transcript import DELAYED, REQUESTED, Event
 
 TICK_SECONDS = 0.02
 RETRY_SECONDS = 0.15

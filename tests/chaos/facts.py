@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What follows from a history before anybody judges it: the life of each message, the connections and subscriptions
+"""What follows from a transcript before anybody judges it: the life of each message, the connections and subscriptions
 of each client, and which nodes could see each other. No I/O."""
 import bisect
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 
-from history import Answered, Connected, Connecting, Ended, Event, Fault, GivenUp, Got, Sent, Subscribed, Subscribing, Verdict
+from transcript import Answered, Connected, Connecting, Ended, Event, Fault, GivenUp, Got, Sent, Subscribed, Subscribing, Verdict
 
 LOG_SECONDS = 0.3       # a line in a log is read so much later at most
-STEP_SECONDS = 0.05     # in which a history is searched for a time without trouble
+STEP_SECONDS = 0.05     # in which a transcript is searched for a time without trouble
 FOREVER = float("inf")
 STOPS_PROCESS = {"kill", "kill2", "killall", "power", "wipe"}     # all of its nodes at once
 NETWORK = {"cut", "oneway", "isolate", "loss"}            # between its nodes, or between its only one and the others

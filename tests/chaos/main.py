@@ -20,7 +20,7 @@ from dataclasses import dataclass, field
 from typing import Callable
 
 import checker
-import history
+import transcript
 import story
 import test_checker
 from faults import KINDS, LOST_DISK
@@ -93,8 +93,8 @@ def run_one(scenario: Scenario, prefix: list[str], program: str, keep: bool) -> 
         trouble = done.stderr if done.returncode else ""
     except subprocess.TimeoutExpired:
         trouble = f"over its time of {seconds_max:g} s"
-    path = os.path.join(folder, "history")
-    result = result_of(scenario, history.load(path) if os.path.exists(path) else [], trouble, started)
+    path = os.path.join(folder, "transcript")
+    result = result_of(scenario, transcript.load(path) if os.path.exists(path) else [], trouble, started)
     if keep and result.failed:
         result.lines.append(f"     kept: {folder}")
     else:
@@ -102,19 +102,19 @@ def run_one(scenario: Scenario, prefix: list[str], program: str, keep: bool) -> 
     return result
 
 
-def result_of(scenario: Scenario, events: list[history.Event], trouble: str, started: float) -> Result:
+def result_of(scenario: Scenario, events: list[transcript.Event], trouble: str, started: float) -> Result:
     judgement = checker.judge(events)
     failed = bool(trouble or judgement.breaches)
     kinds = Counter(b.kind for b in judgement.breaches)
-    steps = " ".join(e.text for e in events if isinstance(e, history.Fault) and not e.over)
+    steps = " ".join(e.text for e in events if isinstance(e, transcript.Fault) and not e.over)
     verdict = "broken" if trouble else ", ".join(f"{n} {k}" for k, n in kinds.items()) or "clean"
     lines = [f"{'FAIL' if failed else 'ok  '} seed {scenario.seed}: {steps}; "
-             f"{sum(isinstance(e, history.Sent) for e in events)} messages, {sum(isinstance(e, history.Got) for e in events)} came, "
+             f"{sum(isinstance(e, transcript.Sent) for e in events)} messages, {sum(isinstance(e, transcript.Got) for e in events)} came, "
              f"{sum(judgement.excused.values())} excused, {sum(judgement.unjudged.values())} not judged; "
              f"{verdict} ({time.monotonic() - started:.0f} s)"]
     if failed:
         lines += [f"     {line}" for line in [*trouble.splitlines()[-12:], *story.tell(events, judgement)]]
-        if late := max((e.seconds for e in events if isinstance(e, history.Late)), default=0.0):
+        if late := max((e.seconds for e in events if isinstance(e, transcript.Late)), default=0.0):
             lines.append(f"     the machine was busy: the test itself stood still for {late:g} s")
         lines.append(f"     again: tests/chaos/run {scenario}")
     return Result(scenario, lines, failed, judgement.excused, judgement.unjudged)
@@ -142,7 +142,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--serve", action="store_const", const="serve", default="refuse", dest="without_majority",
                         help="the nodes have cluster.without_majority: serve, instead of refuse")
     parser.add_argument("--log", default="info", metavar="LEVEL", help="what the nodes log (info)")
-    parser.add_argument("--keep", action="store_true", help="keep histories, logs and data of runs that fail")
+    parser.add_argument("--keep", action="store_true", help="keep transcripts, logs and data of runs that fail")
     parser.add_argument("-k", default="", metavar="WORD", help="of the short set, only runs with this word in their faults")
     args = parser.parse_args()
     for name in (args.faults or "").split(","):

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One run: a world, its clients, faults from a seed, then peace until nothing moves, and the history of all that.
+"""One run: a world, its clients, faults from a seed, then peace until nothing moves, and the transcript of all that.
 
-The nodes need a network and a mount namespace of their own: main.py starts this as a program there, and it writes the history
-to FOLDER/history.
+The nodes need a network and a mount namespace of their own: main.py starts this as a program there, and it writes the transcript
+to FOLDER/transcript.
 """
 import argparse
 import asyncio
@@ -14,7 +14,7 @@ import time
 from typing import Any, Callable
 
 import faults
-import history
+import transcript
 import server
 import wire
 from client import Client, Plan
@@ -47,19 +47,19 @@ def verdict_of(node: int, line: str) -> tuple[int, str] | None:
 class Run:
     def __init__(self, world: World, seed: int, steps: list[faults.Step], payload_bytes: int, features: Features | None) -> None:
         self.world, self.seed, self.steps, self.payload_bytes, self.features = world, seed, steps, payload_bytes, features
-        self.events: list[history.Event] = []
+        self.events: list[transcript.Event] = []
         self.left: list[str] = []
         self.started_at = time.monotonic()
-        self.server = server.Server(seed, lambda topic, number: self.events.append(history.Requested(self.now(), topic, number)))
+        self.server = server.Server(seed, lambda topic, number: self.events.append(transcript.Requested(self.now(), topic, number)))
 
     def now(self) -> float:
         return round(time.monotonic() - self.started_at, 4)
 
     def note_fault(self, kind: str, nodes: tuple[int, ...], over: bool, text: str) -> None:
-        self.events.append(history.Fault(self.now(), kind, nodes, over, text))
+        self.events.append(transcript.Fault(self.now(), kind, nodes, over, text))
 
     def note_unrest(self, text: str, node: int = 0) -> None:
-        self.events.append(history.Unrest(self.now(), node, text))
+        self.events.append(transcript.Unrest(self.now(), node, text))
 
     async def read_logs(self) -> None:
         """What the nodes say of each other, with the time at which it was read: their own clocks may be wrong."""
@@ -67,10 +67,10 @@ class Run:
             for node in self.world.nodes:
                 for line in node.new_log_lines():
                     if "partitions local sessions " in line:
-                        self.events.append(history.Serving(self.now(), node.number, line.endswith("begin")))
+                        self.events.append(transcript.Serving(self.now(), node.number, line.endswith("begin")))
                     verdict = verdict_of(node.number, line)
                     if verdict and not (node.is_ending and verdict[1] in ("up", "linked")):     # it was so, before
-                        self.events.append(history.Verdict(self.now(), node.number, *verdict))
+                        self.events.append(transcript.Verdict(self.now(), node.number, *verdict))
             await asyncio.sleep(0.03)
 
     async def watch_itself(self) -> None:
@@ -80,7 +80,7 @@ class Run:
             await asyncio.sleep(LOOK_SECONDS)
             late = time.monotonic() - before - LOOK_SECONDS
             if late > LATE_SECONDS_MAX:
-                self.events.append(history.Late(self.now(), round(late, 2)))
+                self.events.append(transcript.Late(self.now(), round(late, 2)))
 
     async def until(self, condition: Callable[[], Any], seconds: float, what: str | Callable[[], str]) -> bool:
         """condition: a function, or one that is awaited."""
@@ -122,7 +122,7 @@ class Run:
         await self.until(crowd.are_there, HEAL_SECONDS_MAX, "all clients there after the last fault")
         crowd.publish(False)
         await self.until(crowd.are_answered, REST_SECONDS_MAX, "all messages answered after the last fault")
-        self.events.append(history.Healed(self.now()))
+        self.events.append(transcript.Healed(self.now()))
         crowd.publish_last()
         await self.await_stored(crowd)
         await self.until(lambda: crowd.are_answered() and crowd.quiet_seconds() > QUIET_SECONDS, REST_SECONDS_MAX,
@@ -140,7 +140,7 @@ class Run:
 
     async def restart_at_rest(self, crowd: Crowd) -> None:
         """Power fails when there is nothing left to do: nothing may come again."""
-        self.events.append(history.Rested(self.now()))
+        self.events.append(transcript.Rested(self.now()))
         everybody = tuple(n.number for n in self.world.nodes)
         self.note_fault("killall", everybody, False, "killall at rest")
         await faults.kill_all(self.world.nodes)
@@ -157,13 +157,13 @@ class Run:
 
     async def look_at_retained(self, node: int, address: str) -> None:
         """A new client reads what is retained on a node."""
-        found: list[history.Event] = []
+        found: list[transcript.Event] = []
         reader = Client(Plan(f"reads{node}", (node,), wire.V5, True, filters={"r/#": 0}, features=self.features), {node: address}, found.append)
         if await reader.connect(node):
             await self.until(lambda: reader.subscribed, 5, f"node {node} lets a new client subscribe")
             await asyncio.sleep(0.3)
             reader.leave("client")
-        self.events += [history.Retained(self.now(), node, e.topic, e.number) for e in found if isinstance(e, history.Got)]
+        self.events += [transcript.Retained(self.now(), node, e.topic, e.number) for e in found if isinstance(e, transcript.Got)]
 
 
 def main() -> int:
@@ -195,7 +195,7 @@ def main() -> int:
         asyncio.run(run.go())
     finally:
         world.remove()
-        history.dump(run.events, os.path.join(args.folder, "history"))
+        transcript.dump(run.events, os.path.join(args.folder, "transcript"))
     return 0
 
 

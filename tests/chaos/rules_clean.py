@@ -10,7 +10,7 @@ node. The documents promise nothing
 - when the connection ends before the message is due.
 """
 from facts import FOREVER, Facts, Grant, Message, Session, Visit, matches
-from history import Got, Healed, Late, Rested
+from transcript import Got, Healed, Late, Rested
 from rules import KEPT_SECONDS, TOLD_SECONDS, Judgement, Rules
 
 BARRIER_SECONDS = 0.25      # cluster.subscribe_barrier_timeout

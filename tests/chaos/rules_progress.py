@@ -3,7 +3,7 @@
 
 A publisher repeats its messages after each reconnect, so a message also waits while its publisher is refused.
 """
-from history import Fault
+from transcript import Fault
 from rules import Rules
 
 SERVED_SECONDS = 15.0

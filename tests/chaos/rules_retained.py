@@ -3,7 +3,7 @@
 from collections import defaultdict
 
 from facts import Message
-from history import Connecting, Retained
+from transcript import Connecting, Retained
 from rules import Rules
 
 

@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Callable
 
 from facts import FOREVER, LOG_SECONDS, Facts, Grant, Message, Session, Visit, matches
-from history import Ended, Got, Rested, Serving, Unread, Willing
+from transcript import Ended, Got, Rested, Serving, Unread, Willing
 from rules import TOLD_SECONDS, Judgement, Rules
 from rules_stored import is_stored
 

@@ -5,10 +5,10 @@ from collections import defaultdict
 from collections.abc import Callable
 
 from facts import FOREVER, Facts, Message
-from history import DELAY_SECONDS, DELAYED, REQUESTED, Got, Requested
+from transcript import DELAY_SECONDS, DELAYED, REQUESTED, Got, Requested
 from rules import STORE_SECONDS, Judgement, Rules
 
-CLOCK_SECONDS = 0.01        # by which the times of a history and of a node may differ
+CLOCK_SECONDS = 0.01        # by which the times of a transcript and of a node may differ
 
 
 def is_stored(topic: str) -> bool:

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from facts import FOREVER, LOG_SECONDS, Session
-from history import Connecting, Ended, Got, Willing
+from transcript import Connecting, Ended, Got, Willing
 from rules import KEPT_SECONDS, STORE_SECONDS, Rules
 
 WILL_SECONDS = 1.5          # within which a will comes when nothing is in its way

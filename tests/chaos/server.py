@@ -6,7 +6,7 @@ import random
 import re
 from typing import Any, Callable
 
-from history import REQUESTED
+from transcript import REQUESTED
 from world import SUBNET
 
 ADDRESS, PORT = f"{SUBNET}.1", 8080

@@ -2,7 +2,7 @@
 """The shortest story of a failure: of each kind of breach the first one, with what happened to the message and to the client,
 and the faults around it."""
 from checker import BREACHES, Breach, Judgement
-from history import Answered, Connected, Ended, Event, Fault, GivenUp, Sent, Verdict
+from transcript import Answered, Connected, Ended, Event, Fault, GivenUp, Sent, Verdict
 
 AROUND_SECONDS = 2.0
 LINES_MAX = 16

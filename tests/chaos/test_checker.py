@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The checker must pass a clean history, and notice each lie that is put into it."""
+"""The checker must pass a clean transcript, and notice each lie that is put into it."""
 import os
 import unittest
 from dataclasses import replace
 
 from checker import EXCEPTIONS, judge
-from history import (Answered, Connected, Connecting, Ended, Event, Got, Healed, Requested, Rested, Retained, Sent, Serving,
-                     Subscribed, Subscribing, Unread, Verdict, Willing)
+from transcript import (Answered, Connected, Connecting, Ended, Event, Got, Healed, Requested, Rested, Retained, Sent, Serving,
+                        Subscribed, Subscribing, Unread, Verdict, Willing)
 from test_checker_clean import Clean
 from test_checker_wills import WillNotStored
 from trials import came, fault
@@ -17,7 +17,7 @@ __all__ = ["Checker", "Clean", "WillNotStored"]
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 
-def clean_history() -> list[Event]:
+def clean_transcript() -> list[Event]:
     """A subscriber that moves from node 1 to node 2 and back, a publisher on node 3, a will, a retained message."""
     events = came(0, "sub", 1, 1, False) + came(0, "pub", 3, 1, False)
     for name in ("c/#", "w/#"):
@@ -45,13 +45,13 @@ class Checker(unittest.TestCase):
 
     def altered(self, change: dict[Event, list[Event]], *more: list[Event]) -> set[str]:
         """What is found when these events are replaced, and more are added."""
-        return self.found([new for event in clean_history() for new in change.get(event, [event])] + [e for part in more for e in part])
+        return self.found([new for event in clean_transcript() for new in change.get(event, [event])] + [e for part in more for e in part])
 
     def the(self, kind: type[Event], **fields: object) -> Event:
-        return next(e for e in clean_history() if isinstance(e, kind) and all(getattr(e, k) == v for k, v in fields.items()))
+        return next(e for e in clean_transcript() if isinstance(e, kind) and all(getattr(e, k) == v for k, v in fields.items()))
 
     def test_clean(self) -> None:
-        self.assertEqual(self.found(clean_history()), set())
+        self.assertEqual(self.found(clean_transcript()), set())
 
     def breaches(self) -> dict[str, dict[Event, list[Event]]]:
         """A change for each promise about persistent sessions."""
@@ -80,14 +80,14 @@ class Checker(unittest.TestCase):
     def test_a_local_session_excuses_nothing_after_its_import(self) -> None:
         local = [Serving(0, 3, True), Serving(3, 3, False)]
         self.assertEqual(self.altered({}, local, self.unanswered(30)), {"lost"})
-        judgement = judge(clean_history() + local + self.unanswered(6))
+        judgement = judge(clean_transcript() + local + self.unanswered(6))
         self.assertEqual((judgement.breaches, judgement.unjudged["local"]), ([], 11))
 
     def test_a_node_that_is_down_excuses_no_loss(self) -> None:
         late = [*came(11, "late", 1, 1, False), Subscribing(11.1, "late", 1, "c/#", 2), Subscribed(11.2, "late", 1, "c/#", 2),
                 *self.unanswered(26), Got(26.1, "sub", 1, 3, "c/pub/2", 9, 2, False, False)]
         self.assertEqual(self.altered({}, late, fault("kill", (3,), 10, 40)), {"lost"})
-        judgement = judge(clean_history() + late + fault("isolate", (3,), 10, 40))
+        judgement = judge(clean_transcript() + late + fault("isolate", (3,), 10, 40))
         self.assertEqual((judgement.breaches, judgement.unjudged["subscription"]), ([], 1))
 
     def test_a_node_that_is_down_excuses_no_closed_connection(self) -> None:

@@ -3,7 +3,7 @@
 import unittest
 
 from checker import judge
-from history import Answered, Ended, Event, Got, Healed, Late, Rested, Sent, Subscribed, Subscribing, Verdict
+from transcript import Answered, Ended, Event, Got, Healed, Late, Rested, Sent, Subscribed, Subscribing, Verdict
 from trials import came, fault
 
 

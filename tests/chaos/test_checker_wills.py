@@ -3,7 +3,7 @@
 import unittest
 
 from checker import judge
-from history import Ended, Event, Got, Subscribed, Subscribing, Verdict, Willing
+from transcript import Ended, Event, Got, Subscribed, Subscribing, Verdict, Willing
 from trials import came, fault
 
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Pieces of histories for the tests of the checker."""
-from history import Connected, Connecting, Event, Fault
+"""Pieces of transcripts for the tests of the checker."""
+from transcript import Connected, Connecting, Event, Fault
 
 
 def came(time: float, client: str, node: int, connection: int, present: bool, clean: bool = False) -> list[Event]:

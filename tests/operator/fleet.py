@@ -12,7 +12,7 @@ import wire
 from backends import HUB, REMOTE_PORT
 from checks import ADMITTED, Rights
 from client import Client, Plan, Wire
-from history import Answered, Connected, Event, Got
+from transcript import Answered, Connected, Event, Got
 from ledger import Flow, Ledger
 
 DIRECT_PORT, LAB_PORT = 1882, 1885      # a listener of the nodes' files, and one that is a cluster setting

@@ -7,7 +7,7 @@ import server
 import world
 from backends import HUB, REMOTE_PORT, SOURCE, spawn, write
 from fleet import salted
-from history import REQUESTED
+from transcript import REQUESTED
 from installation import HTTP_PORT, Installation
 
 PROXY = HUB

@@ -254,7 +254,7 @@ void damage_on_report(void *node, const struct multiraft_damage *damage)
     if (damage->what != MULTIRAFT_LOST)
         return;
     world.lost++;
-    const uint64_t *expected = history_rows(good_rows_read(n->disk, damage->group, rows));
+    const uint64_t *expected = oracle_rows(good_rows_read(n->disk, damage->group, rows));
     uint8_t room[STORE_KEY_MAX];
     const struct group *g = &n->raft->groups[damage->group];
     for (uint32_t row = 0; row < ROWS; row++) {

@@ -119,7 +119,7 @@ static enum err write_now(struct node *n)
     CHECK(store_commit_by(d->store, &batch, 1, n->way) == OK);
     d->id = multiraft_id(n->raft);
     n->commits++;
-    history_on_commit(n);
+    oracle_on_commit(n);
     return OK;
 }
 

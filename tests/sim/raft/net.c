@@ -124,7 +124,7 @@ void net_send(void *node, uint64_t member, struct bytes head, struct bytes body)
     world.frames++;
     if (world.is_tracing)
         frame_trace(from, to, frame);
-    history_on_frame(from, frame);
+    oracle_on_frame(from, frame);
     if (world.trap_percent && is_delicate(frame) && random_below(100) < world.trap_percent) {
         uint32_t trap = random_below(3);
         from->is_doomed |= trap != 0;

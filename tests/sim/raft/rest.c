@@ -196,7 +196,7 @@ void rest_verify(void)
     if (commits_sum() != commits)
         fail("an idle cluster writes to its disks");
     for (uint32_t group = 0; group < world.conf.groups; group++)
-        history_on_rest(group, info_of(rest_leader(group), group).identity.id);
+        oracle_on_rest(group, info_of(rest_leader(group), group).identity.id);
     world.write_ms = write_ms;
 }
 
@@ -208,7 +208,7 @@ uint32_t operator_recover(struct node *n)
         if (multiraft_loss_find(n->raft, group, &loss) != OK)
             continue;
         trace("n%u orders the recovery of group=%u", n->number, group);
-        history_on_recovery(group, &loss);
+        oracle_on_recovery(group, &loss);
         multiraft_recover(n->raft, group, &loss);
         n->due_ms = world.now_ms;
         lost++;

@@ -18,7 +18,7 @@ static void filled_cluster(uint64_t seed, uint32_t groups)
 static void row_damage(struct node *n, uint32_t nth, enum flaw_kind kind)
 {
     uint8_t room[STORE_KEY_MAX];
-    const uint64_t *rows = history_rows(serial_at(n));
+    const uint64_t *rows = oracle_rows(serial_at(n));
     for (uint32_t row = 0; row < WRITER_TABLES * WRITER_KEYS; row++) {
         if (!rows[row] || nth--)
             continue;

@@ -8,7 +8,7 @@
  *     world.c, disk.c, net.c   nodes and the loop; disks; links
  *     damage.c                 damaged records and pages, and the check of what is given up
  *     writer.c                 what leaders write
- *     history.c, rest.c        the rules that always hold; what must come true in time
+ *     oracle.c, rest.c         the rules that always hold; what must come true in time
  *     faults.c, scenarios_*.c  random runs; single stories */
 
 #include "cluster/raft/state.h"
@@ -212,24 +212,24 @@ uint32_t writer_read(struct store_reader *reader, uint32_t copy, uint64_t rows[W
 struct bytes writer_key(uint8_t out[STORE_KEY_MAX], uint32_t copy, uint32_t row);
 uint32_t writer_row(enum store_table table, struct bytes key);
 
-/* ---- history.c ---- */
+/* ---- oracle.c ---- */
 /* Numbers a batch that was submitted at an index, on top of the batch `parent`. */
-uint32_t history_batch(uint32_t parent, uint64_t index, const uint64_t *rows);
+uint32_t oracle_batch(uint32_t parent, uint64_t index, const uint64_t *rows);
 /* The hashes of all rows after a batch, by the number of the row. */
-const uint64_t *history_rows(uint32_t serial);
-uint32_t history_next_serial(void);
-uint64_t history_index(uint32_t serial);
+const uint64_t *oracle_rows(uint32_t serial);
+uint32_t oracle_next_serial(void);
+uint64_t oracle_index(uint32_t serial);
 /* A copy of a group has the rows of this batch at this index. */
-void history_observe(uint64_t group_id, uint64_t index, uint32_t serial);
-void history_on_commit(struct node *n);
-void history_on_frame(struct node *from, const RaftFrame *frame);
-void history_on_lead(struct node *n, const struct multiraft_event *e);
-void history_on_import(uint64_t group_id, uint32_t serial);
+void oracle_observe(uint64_t group_id, uint64_t index, uint32_t serial);
+void oracle_on_commit(struct node *n);
+void oracle_on_frame(struct node *from, const RaftFrame *frame);
+void oracle_on_lead(struct node *n, const struct multiraft_event *e);
+void oracle_on_import(uint64_t group_id, uint32_t serial);
 /* An operator orders a forced recovery. */
-void history_on_recovery(uint32_t group, const struct multiraft_loss *loss);
+void oracle_on_recovery(uint32_t group, const struct multiraft_loss *loss);
 /* The group of this number that is left has this id: all others must be accounted for. */
-void history_on_rest(uint32_t group, uint64_t group_id);
-void history_fini(void);
+void oracle_on_rest(uint32_t group, uint64_t group_id);
+void oracle_fini(void);
 
 /* ---- rest.c: each returns NULL, or what is not so ---- */
 /* Every group has three voters that run and have its latest configuration, and no disk is in doubt. */

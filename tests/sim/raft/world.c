@@ -360,5 +360,5 @@ void world_fini(void)
         disk_free(n->backup);
     }
     net_fini();
-    history_fini();
+    oracle_fini();
 }

@@ -8,7 +8,7 @@
 #include <inttypes.h>
 
 /* Leaders write as shards would: each loads its rows, changes them in memory, and submits the changes. Every
- * batch also stores its serial, so any copy can be checked against the rows that history.c has for that
+ * batch also stores its serial, so any copy can be checked against the rows that oracle.c has for that
  * batch. */
 
 enum { VALUE_BYTES_MAX = 1000, KEYS_A_PREFIX = 4 };
@@ -35,7 +35,7 @@ uint32_t writer_row(enum store_table table, struct bytes key)
 static void rows_check(struct store_reader *reader, uint32_t copy, uint32_t serial, const uint64_t *found,
                        uint32_t moved)
 {
-    const uint64_t *expected = history_rows(serial);
+    const uint64_t *expected = oracle_rows(serial);
     if (memcmp(found, expected, sizeof(uint64_t) * WRITER_TABLES * WRITER_KEYS) == 0)
         return;
     struct group_record record = {0};
@@ -82,7 +82,7 @@ static void load(struct node *n, const struct multiraft_event *e)
     struct group_record record = disk_group(n->disk, e->group);
     struct store_reader *reader;
     EXPECT(!w->epoch);
-    history_on_lead(n, e);
+    oracle_on_lead(n, e);
     if (record.identity.id != e->group_id || record.applied < e->index)
         fail("n%u leads group %u before its rows have all that is committed", n->number, e->group);
     *w = (struct writer){
@@ -103,7 +103,7 @@ static void load(struct node *n, const struct multiraft_event *e)
     if (w->serial == UINT32_MAX)
         multiraft_resign_damaged(n->raft, e->group, e->index);
     else
-        memcpy(w->rows, history_rows(w->serial), sizeof w->rows);
+        memcpy(w->rows, oracle_rows(w->serial), sizeof w->rows);
 }
 
 static void on_applied(struct node *n, const struct multiraft_event *e)
@@ -113,8 +113,8 @@ static void on_applied(struct node *n, const struct multiraft_event *e)
     if (disk_group(n->disk, e->group).applied < e->index)
         fail("n%u reports index %" PRIu64 " of group %u before its rows have it", n->number, e->index,
              e->group);
-    while (w->inflight_n && history_index(w->inflight[0]) <= e->index) {
-        history_observe(w->group_id, history_index(w->inflight[0]), w->inflight[0]);
+    while (w->inflight_n && oracle_index(w->inflight[0]) <= e->index) {
+        oracle_observe(w->group_id, oracle_index(w->inflight[0]), w->inflight[0]);
         memmove(w->inflight, w->inflight + 1, --w->inflight_n * sizeof *w->inflight);
         world.acked[e->group]++;
     }
@@ -158,7 +158,7 @@ static void batch_submit(struct node *n, uint32_t group)
     bool has_room = multiraft_has_room(n->raft, group);
     for (uint32_t ops = 1 + random_below(3); ops; ops--)
         op_add(&batch, &next, has_room);
-    be32_put(store_batch_reserve(&batch, STORE_STATE, bytes_str("s"), 4), history_next_serial());
+    be32_put(store_batch_reserve(&batch, STORE_STATE, bytes_str("s"), 4), oracle_next_serial());
     uint64_t index;
     enum err e = multiraft_submit(n->raft, group, w->epoch, &batch, &index);
     store_batch_fini(&batch);
@@ -166,7 +166,7 @@ static void batch_submit(struct node *n, uint32_t group)
     if (e != OK)
         return;
     next.serial = next.inflight[next.inflight_n++] =
-        history_batch(w->serial, index, (const uint64_t *)next.rows);
+        oracle_batch(w->serial, index, (const uint64_t *)next.rows);
     *w = next;
 }
 
@@ -180,7 +180,7 @@ void writer_write(struct node *n)
             for (uint32_t batches = 1 + random_below(2); batches && w->inflight_n < INFLIGHT_MAX; batches--)
                 batch_submit(n, group);
         } else if (multiraft_discard(n->raft, group, w->epoch) == OK) {
-            history_on_import(w->group_id, w->serial);
+            oracle_on_import(w->group_id, w->serial);
         }
     }
 }

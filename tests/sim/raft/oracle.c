@@ -32,7 +32,7 @@ struct term {
 };
 
 /* What is known of the group with one id. */
-static struct history {
+static struct lineage {
     uint32_t group;
     struct group_identity identity;
     struct group_config config; /* as of config_index, the latest that is known to be committed */
@@ -47,11 +47,11 @@ static struct history {
     bool has_lost_entries;   /* a copy has found a damaged entry that it had not applied */
     uint32_t imported;       /* the depth of the longest import */
     uint32_t recovery_floor; /* a batch that its successor must have */
-} * histories;
-static uint32_t histories_n, histories_cap;
+} * lineages;
+static uint32_t lineages_n, lineages_cap;
 static uint32_t empty_recoveries[MULTIRAFT_GROUPS_MAX];
 
-uint32_t history_next_serial(void)
+uint32_t oracle_next_serial(void)
 {
     if (!batches_n) {
         batches = mem_room(batches, 0, &batches_cap, sizeof *batches);
@@ -60,7 +60,7 @@ uint32_t history_next_serial(void)
     return batches_n;
 }
 
-uint32_t history_batch(uint32_t parent, uint64_t index, const uint64_t *rows)
+uint32_t oracle_batch(uint32_t parent, uint64_t index, const uint64_t *rows)
 {
     batches = mem_room(batches, batches_n, &batches_cap, sizeof *batches);
     batches[batches_n] = (struct batch){.parent = parent, .depth = batches[parent].depth + 1, .index = index};
@@ -68,28 +68,28 @@ uint32_t history_batch(uint32_t parent, uint64_t index, const uint64_t *rows)
     return batches_n++;
 }
 
-const uint64_t *history_rows(uint32_t serial)
+const uint64_t *oracle_rows(uint32_t serial)
 {
-    history_next_serial();
+    oracle_next_serial();
     return batches[serial].rows;
 }
 
-uint64_t history_index(uint32_t serial)
+uint64_t oracle_index(uint32_t serial)
 {
     return batches[serial].index;
 }
 
-static struct history *history_find(uint64_t id)
+static struct lineage *lineage_find(uint64_t id)
 {
-    for (uint32_t i = histories_n; i--;) {
-        if (histories[i].identity.id == id)
-            return &histories[i];
+    for (uint32_t i = lineages_n; i--;) {
+        if (lineages[i].identity.id == id)
+            return &lineages[i];
     }
     return NULL;
 }
 
 /* Makes `serial` the end of the path. False: it does not descend from the present end. */
-static bool path_extend(struct history *h, uint32_t serial)
+static bool path_extend(struct lineage *h, uint32_t serial)
 {
     uint32_t known = h->path_n;
     for (; h->path_n <= batches[serial].depth; h->path_n++)
@@ -99,14 +99,14 @@ static bool path_extend(struct history *h, uint32_t serial)
     return !known || h->path[known - 1] == serial;
 }
 
-static bool path_has(const struct history *h, uint32_t serial)
+static bool path_has(const struct lineage *h, uint32_t serial)
 {
     return batches[serial].depth < h->path_n && h->path[batches[serial].depth] == serial;
 }
 
-void history_observe(uint64_t group_id, uint64_t index, uint32_t serial)
+void oracle_observe(uint64_t group_id, uint64_t index, uint32_t serial)
 {
-    struct history *h = history_find(group_id);
+    struct lineage *h = lineage_find(group_id);
     uint32_t depth = batches[serial].depth, known = h->path_n;
     bool is_right;
     if (depth >= known)
@@ -130,21 +130,21 @@ static void founding_check(uint32_t group)
         fail("group %u is founded by %u of %u nodes", group, started, world.conf.expect);
 }
 
-static void recovery_check(const struct history *h, const struct group_record *record)
+static void recovery_check(const struct lineage *h, const struct group_record *record)
 {
-    const struct history *old = history_find(record->ended[0]);
+    const struct lineage *old = lineage_find(record->ended[0]);
     if (!old || !old->is_recovery_ordered)
         fail("group %u is recovered without an order", h->group);
     if (!path_has(h, old->recovery_floor))
         fail("group %u is recovered without batch %u, which a copy had", h->group, old->recovery_floor);
 }
 
-static void history_begin(uint32_t group, const struct group_record *record, uint32_t serial)
+static void lineage_begin(uint32_t group, const struct group_record *record, uint32_t serial)
 {
-    history_next_serial();
-    histories = mem_room(histories, histories_n, &histories_cap, sizeof *histories);
-    struct history *h = &histories[histories_n++];
-    *h = (struct history){.group = group, .identity = record->identity};
+    oracle_next_serial();
+    lineages = mem_room(lineages, lineages_n, &lineages_cap, sizeof *lineages);
+    struct lineage *h = &lineages[lineages_n++];
+    *h = (struct lineage){.group = group, .identity = record->identity};
     path_extend(h, serial);
     trace("group=%u id=%016" PRIx64 " begins", group, record->identity.id);
     if (record->identity.recoveries) {
@@ -158,7 +158,7 @@ static void history_begin(uint32_t group, const struct group_record *record, uin
 }
 
 /* A node knows that a configuration is committed. */
-static void config_observe(struct history *h, const struct node *first, const struct group_config *config,
+static void config_observe(struct lineage *h, const struct node *first, const struct group_config *config,
                            uint64_t index)
 {
     if (index <= h->config_index)
@@ -173,7 +173,7 @@ static void config_observe(struct history *h, const struct node *first, const st
     }
 }
 
-void history_on_commit(struct node *n)
+void oracle_on_commit(struct node *n)
 {
     struct store_reader *reader = disk_inspect(n->disk);
     for (uint32_t group = 0; group < world.conf.groups; group++) {
@@ -187,10 +187,10 @@ void history_on_commit(struct node *n)
             continue;
         n->seen_applied[group] = state;
         uint32_t serial = writer_read(reader, record.copy, NULL);
-        if (!history_find(record.identity.id))
-            history_begin(group, &record, serial);
-        history_observe(record.identity.id, record.applied, serial);
-        struct history *h = history_find(record.identity.id);
+        if (!lineage_find(record.identity.id))
+            lineage_begin(group, &record, serial);
+        oracle_observe(record.identity.id, record.applied, serial);
+        struct lineage *h = lineage_find(record.identity.id);
         config_observe(h, n, &record.config, record.config_index);
         h->needs_two_voters &= group_config_voters(&record.config) < 2;
     }
@@ -199,7 +199,7 @@ void history_on_commit(struct node *n)
 
 /* ---- leaders and promises ---- */
 
-static struct term *term_of(struct history *h, const struct node *leader, uint64_t term)
+static struct term *term_of(struct lineage *h, const struct node *leader, uint64_t term)
 {
     struct term *t = h->terms + h->terms_n;
     while (t > h->terms && t[-1].term != term)
@@ -215,9 +215,9 @@ static struct term *term_of(struct history *h, const struct node *leader, uint64
     return t - 1;
 }
 
-void history_on_lead(struct node *n, const struct multiraft_event *e)
+void oracle_on_lead(struct node *n, const struct multiraft_event *e)
 {
-    struct history *h = history_find(e->group_id);
+    struct lineage *h = lineage_find(e->group_id);
     if (!h || h->needs_two_voters)
         fail("n%u serves the new group %u before it has two voters", n->number, e->group);
     struct term *own = term_of(h, n, n->raft->groups[e->group].lead.term);
@@ -265,11 +265,11 @@ static void ack_check(struct node *n, const RaftMessage *m)
              m->group);
 }
 
-void history_on_frame(struct node *from, const RaftFrame *frame)
+void oracle_on_frame(struct node *from, const RaftFrame *frame)
 {
     for (size_t i = 0; frame->status && i < frame->status->n_copies; i++) {
         const struct group *g = &from->raft->groups[frame->status->copies[i]->group];
-        struct history *h = history_find(frame->status->copies[i]->group_id);
+        struct lineage *h = lineage_find(frame->status->copies[i]->group_id);
         if (!h)
             fail("n%u speaks of a group that is on no disk", from->number);
         EXPECT(
@@ -281,7 +281,7 @@ void history_on_frame(struct node *from, const RaftFrame *frame)
     for (size_t i = 0; i < frame->n_messages; i++) {
         const RaftMessage *m = frame->messages[i];
         if (m->body_case == RAFT_MESSAGE__BODY_APPEND)
-            term_of(history_find(m->group_id), from, m->term);
+            term_of(lineage_find(m->group_id), from, m->term);
         else if (m->body_case == RAFT_MESSAGE__BODY_VOTE && !m->vote->is_pre_vote)
             vote_check(from, m, frame->from);
         else if (m->body_case == RAFT_MESSAGE__BODY_VOTE_RESULT && m->vote_result->is_granted &&
@@ -295,11 +295,11 @@ void history_on_frame(struct node *from, const RaftFrame *frame)
 
 /* ---- where groups go ---- */
 
-void history_on_import(uint64_t group_id, uint32_t serial)
+void oracle_on_import(uint64_t group_id, uint32_t serial)
 {
-    struct history *h = history_find(group_id);
+    struct lineage *h = lineage_find(group_id);
     bool has_older = false;
-    for (const struct history *other = histories; other < histories + histories_n; other++)
+    for (const struct lineage *other = lineages; other < lineages + lineages_n; other++)
         has_older |=
             other != h && other->group == h->group && other->identity.founded_ms <= h->identity.founded_ms;
     if (!has_older)
@@ -317,9 +317,9 @@ static uint32_t voters_gone(const struct group_config *config)
     return gone;
 }
 
-void history_on_recovery(uint32_t group, const struct multiraft_loss *loss)
+void oracle_on_recovery(uint32_t group, const struct multiraft_loss *loss)
 {
-    struct history *h = history_find(loss->group_id);
+    struct lineage *h = lineage_find(loss->group_id);
     world.recoveries++;
     if (!h) {
         EXPECT(world.disks_lost);
@@ -344,9 +344,9 @@ void history_on_recovery(uint32_t group, const struct multiraft_loss *loss)
         fail("group %u is reported as lost, though all its voters have their disks", group);
 }
 
-void history_on_rest(uint32_t group, uint64_t group_id)
+void oracle_on_rest(uint32_t group, uint64_t group_id)
 {
-    for (const struct history *h = histories; h < histories + histories_n; h++) {
+    for (const struct lineage *h = lineages; h < lineages + lineages_n; h++) {
         uint32_t depth = h->path_n - 1;
         if (h->group == group && h->identity.id != group_id && depth && h->imported < depth &&
             !h->is_recovery_ordered && voters_gone(&h->config) < group_config_voters(&h->config))
@@ -354,12 +354,12 @@ void history_on_rest(uint32_t group, uint64_t group_id)
     }
 }
 
-void history_fini(void)
+void oracle_fini(void)
 {
-    for (uint32_t i = 0; i < histories_n; i++) {
-        free(histories[i].path);
-        free(histories[i].terms);
+    for (uint32_t i = 0; i < lineages_n; i++) {
+        free(lineages[i].path);
+        free(lineages[i].terms);
     }
-    histories_n = batches_n = 0;
+    lineages_n = batches_n = 0;
     memset(empty_recoveries, 0, sizeof empty_recoveries);
 }

@@ -13,7 +13,7 @@ def matched(node: Node) -> int:
     return int(json.loads(node.cli("ctl", "rules", "list", "--json").stdout)["matched"])
 
 
-class History(ApiCase):
+class KeptState(ApiCase):
     def test_over_a_stop_a_crash_and_damaged_files(self) -> None:
         node = self.node(SETTINGS)
         self.assertEqual(node.cli("ctl", "ban", "add", "clientid", "thief").returncode, 0)
