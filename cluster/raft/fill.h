@@ -11,7 +11,7 @@
  *
  * A leader fills one copy for each peer at a time. It sends a burst of up to eight pieces when the burst
  * before is on the receiver's disk, and waits as long as that one took, which leaves half of the time to
- * other commits. Bursts shrink when they take longer than a tick. */
+ * other commits. Bursts shrink when they take a tick longer than a single piece. */
 
 #include "cluster/raft/state.h"
 

@@ -164,7 +164,9 @@ static void burst_end(const struct multiraft *m, struct fill *f)
 {
     const uint64_t took_ms = m->now_ms - f->sent_ms + 1;
     f->due_ms = m->now_ms + (took_ms < PAUSE_MS_MAX ? took_ms : PAUSE_MS_MAX);
-    if (took_ms > m->conf.tick_ms)
+    if (f->burst == 1)
+        f->round_trip_ms = took_ms;
+    if (took_ms > f->round_trip_ms + m->conf.tick_ms)
         f->burst = (f->burst + 1) / 2;
     else if (f->burst < BURST_PIECES_MAX)
         f->burst *= 2;

@@ -68,6 +68,7 @@ struct fill {
     uint32_t burst;      /* how many pieces are sent together */
     uint32_t unanswered; /* pieces */
     uint64_t sent_ms, due_ms;
+    uint64_t round_trip_ms; /* of the last piece that went alone */
 };
 
 /* A member. The node itself is one too, so that choices among members need no special case. */

@@ -125,6 +125,11 @@ void net_send(void *node, uint64_t member, struct bytes head, struct bytes body)
     if (world.is_tracing)
         frame_trace(from, to, frame);
     oracle_on_frame(from, frame);
+    for (size_t i = 0; to->piece_ms && i < frame->n_messages; i++) {
+        if (frame->messages[i]->body_case == RAFT_MESSAGE__BODY_PIECE)
+            to->stalled_until_ms =
+                (to->stalled_until_ms > world.now_ms ? to->stalled_until_ms : world.now_ms) + to->piece_ms;
+    }
     if (world.trap_percent && is_delicate(frame) && random_below(100) < world.trap_percent) {
         uint32_t trap = random_below(3);
         from->is_doomed |= trap != 0;

@@ -232,7 +232,7 @@ static void a_node_that_was_down_catches_up_from_a_long_log(uint64_t seed)
         EXPECT(world.now_ms < end);
         EXPECT(!n->raft || n->raft->pending.n < 2ull * world.conf.window_bytes);
     }
-    n->sync_ms = 0;
+    n->sync_ms = n->piece_ms = 0;
     rest_verify();
     EXPECT(world.fills == fills);
 }
@@ -263,7 +263,7 @@ static void a_start_loads_only_the_end_of_a_long_log(uint64_t seed)
 }
 
 /* Wipes a follower, and returns the most pieces that were in flight to it. */
-static uint32_t fill_pieces_in_flight(uint32_t sync_ms)
+static uint32_t fill_pieces_in_flight(uint32_t sync_ms, uint32_t piece_ms)
 {
     struct node *n = follower(0);
     const struct fill *f = &peer_by_member(rest_leader(0)->raft, n->member)->fill;
@@ -271,12 +271,13 @@ static uint32_t fill_pieces_in_flight(uint32_t sync_ms)
     world.write_ms = 0;
     wipe(n, 0);
     n->sync_ms = sync_ms;
+    n->piece_ms = piece_ms;
     for (const uint64_t fills = world.fills, end = world.now_ms + 30000; world.fills == fills;) {
         world_run(1);
         EXPECT(world.now_ms < end);
         most = f->unanswered > most ? f->unanswered : most;
     }
-    n->sync_ms = 0;
+    n->sync_ms = n->piece_ms = 0;
     rest_verify();
     return most;
 }
@@ -290,8 +291,9 @@ static void a_fill_has_several_pieces_in_flight(uint64_t seed)
         rise_await(&world.acked[0]);
         rest_verify();
     }
-    EXPECT(fill_pieces_in_flight(10) == 8);
-    EXPECT(fill_pieces_in_flight(2 * world.conf.tick_ms) == 1);
+    EXPECT(fill_pieces_in_flight(10, 0) == 8);
+    EXPECT(fill_pieces_in_flight(2 * world.conf.tick_ms, 0) == 8);
+    EXPECT(fill_pieces_in_flight(10, 2 * world.conf.tick_ms) == 2);
 }
 
 static void the_loss_of_a_zone_stops_no_group(uint64_t seed)

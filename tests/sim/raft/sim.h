@@ -86,8 +86,9 @@ struct node {
     uint64_t members_ms; /* when it learns the list of members; UINT64_MAX: it knows it */
     uint64_t stalled_until_ms, slow_until_ms, hung_until_ms, failing_until_ms, tight_until_ms;
     uint32_t slow_ms;
-    uint32_t sync_ms; /* added to each commit that waits for the disk */
-    bool is_doomed;   /* loses power at the end of this turn */
+    uint32_t sync_ms;  /* added to each commit that waits for the disk */
+    uint32_t piece_ms; /* for which each piece of a fill keeps the node busy */
+    bool is_doomed;    /* loses power at the end of this turn */
     struct store_batch *batch;
     enum store_way way;
     bool is_written; /* the commit is on the disk, and not reported yet */
