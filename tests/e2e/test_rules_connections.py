@@ -120,6 +120,16 @@ class Connections(ActionCase):
             bursts.append(set(server.ports))
         self.assertEqual(bursts[0], bursts[1])
 
+    def test_a_server_that_is_back_ends_the_backoff(self) -> None:
+        """After six failures, the backoff is 16 s."""
+        self.kind, receiver = "http", Receiver(self)
+        receiver.leave()
+        node = self.node_to({"url": f"http://127.0.0.1:{receiver.port}"}, out={"path": "/in"})
+        self.send(self.connected(node, "a"), "out", [1])
+        self.shows(node, "out", "retried=6")
+        receiver.come_back()
+        until(receiver.bodies, 12, node.log)
+
     def test_a_proxy(self) -> None:
         """Nothing listens at the server's port, and the environment's no_proxy has no effect."""
         proxy, port = Receiver(self), Port()

@@ -17,6 +17,7 @@
 
 enum {
     POLL_MS = 1000,
+    PROBE_MS = 2000,
     GATHER_US = 2000,
     ISOLATE_MS = 50, /* how long rounds may follow each other after refusals, before results are stored */
 };
@@ -37,6 +38,8 @@ struct sender {
     uint32_t stalled_rounds;   /* consecutive rounds in which the server failed and finished nothing */
     uint64_t backoff_until_ms; /* monotonic; nothing but a canary is started before */
     uint64_t paused_until_ms;  /* monotonic; the server has asked for no request before */
+    uint64_t probe_at_ms;      /* monotonic; 0: no probe is due */
+    bool is_unreachable;       /* the last probe has failed */
     struct sender_monitor monitor;
 };
 
@@ -92,6 +95,7 @@ struct round_result {
     struct store_batch batch; /* deletes finished requests and adds fallback requests */
     uint64_t bytes;           /* the size of the finished requests */
     uint32_t finished;
+    uint64_t retry_at_ms; /* the latest retry that was scheduled */
     bool has_in_flight;
     bool has_outage;                       /* a request has failed other than by a refusal */
     char retry_error[CONNECTOR_ERROR_MAX]; /* the reason of the last retry */
@@ -107,6 +111,8 @@ static void item_defer(struct sender *r, struct window_item *i, uint64_t now_ms,
     if (now_ms + i->job.retry_after_ms > r->paused_until_ms)
         r->paused_until_ms = now_ms + i->job.retry_after_ms;
     i->retry_at_ms = poison_awaits_verdict(&r->poison_detector, i) ? 0 : now_ms + retry_backoff_ms(i->tries);
+    if (i->retry_at_ms > s->retry_at_ms)
+        s->retry_at_ms = i->retry_at_ms;
     i->tries++;
     i->job.retry_after_ms = 0;
     i->job.result = SEND_PENDING;
@@ -178,6 +184,9 @@ static void state_update(struct sender *r, const struct round_result *s)
     r->backoff_until_ms =
         is_stalled && !s->has_in_flight ? mono_ms() + retry_backoff_ms(r->stalled_rounds) : 0;
     r->stalled_rounds = is_stalled ? r->stalled_rounds + 1 : 0;
+    const uint64_t soon_ms = mono_ms() + PROBE_MS;
+    if (s->has_outage && !s->has_in_flight && (s->retry_at_ms > soon_ms || r->backoff_until_ms > soon_ms))
+        r->probe_at_ms = mono_ms();
     if (has_retry || s->finished)
         sender_monitor_state_set(&r->monitor, s->finished ? CONNECTOR_CONNECTED : CONNECTOR_DISCONNECTED,
                                  r->window.items_n ? s->retry_error : "");
@@ -316,6 +325,26 @@ static void connection_expire(struct sender *r)
     r->lifetime = (struct lifetime){0};
 }
 
+/* A backoff spares a server that is overloaded. One that was unreachable gets its requests when it is back.
+ * Returns false if no probe was due. */
+static bool return_probe(struct sender *r)
+{
+    char error[CONNECTOR_ERROR_MAX];
+    if (!r->probe_at_ms || mono_ms() < r->probe_at_ms || mono_ms() < r->paused_until_ms)
+        return false;
+    const bool was_unreachable = r->is_unreachable;
+    r->is_unreachable = !r->conf.type->probe(r->instance, error);
+    connection_use_note(r);
+    r->probe_at_ms = r->is_unreachable && r->window.items_n ? mono_ms() + PROBE_MS : 0;
+    if (r->is_unreachable || !was_unreachable)
+        return true;
+    r->backoff_until_ms = 0;
+    for (uint32_t k = 0; k < r->window.items_n; k++)
+        if (r->window.items[k]->retry_at_ms)
+            r->window.items[k]->retry_at_ms = mono_ms();
+    return true;
+}
+
 /* Sends one round. Returns true if another should follow at once, to find out who caused a refusal. */
 static bool round_send(struct sender *r, struct send_job *const *jobs, uint32_t n, struct round_result *s)
 {
@@ -356,7 +385,7 @@ static void round_run(struct sender *r)
         return;
     }
     sender_monitor_inflight_set(&r->monitor, 0);
-    if (has_more)
+    if (has_more || return_probe(r))
         return;
     now_ms = mono_ms();
     uint64_t ms = next_ms > now_ms ? next_ms - now_ms : 0;
