@@ -125,11 +125,6 @@ static unsigned damage_closes_due(const struct damage *d)
     return closes;
 }
 
-static void damage_gate_set(struct shard *sh, void *closes)
-{
-    gate_closed_set(sh, GATE_DAMAGE, *(const unsigned *)closes & CLOSES_CLIENTS);
-}
-
 static void damage_closes_apply(void *arg)
 {
     struct admin_env *env = arg;
@@ -137,8 +132,7 @@ static void damage_closes_apply(void *arg)
     if (!d)
         return;
     env->closes = damage_closes_due(d);
-    for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
-        shard_ask(env->conf.io, i, damage_gate_set, &env->closes);
+    gates_closed_set(env->conf.io, GATE_DAMAGE, env->closes & CLOSES_CLIENTS);
     d->drop.is_under_way &= !d->is_dropping;
     d->is_committing = d->is_dropping = false;
 }

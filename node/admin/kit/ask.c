@@ -126,3 +126,20 @@ void bridge_queues_ask(struct io *io, const struct node *node,
         if (bridge_queues_exist(node, i))
             shard_ask(io, i, queues_visit, &(struct queue_visit){fn, ctx});
 }
+
+struct gate_change {
+    enum gate_closer by;
+    bool is_closed;
+};
+
+static void gate_change_apply(struct shard *sh, void *arg)
+{
+    const struct gate_change *change = arg;
+    gate_closed_set(sh, change->by, change->is_closed);
+}
+
+void gates_closed_set(struct io *io, enum gate_closer by, bool is_closed)
+{
+    for (uint32_t i = 0; i < io_workers(io); i++)
+        shard_ask(io, i, gate_change_apply, &(struct gate_change){by, is_closed});
+}

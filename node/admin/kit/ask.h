@@ -4,6 +4,7 @@
 
 /* A closure on a shard, waited for. Not on a worker's thread; while the io runs. */
 
+#include "node/core/access/gate.h"
 #include "node/core/session/bridge_queue.h"
 #include "node/io/io.h"
 #include "proto/mqtt/reason.h"
@@ -19,6 +20,8 @@ uint32_t session_worker(struct io *io, const struct node *node, struct bytes cli
 /* Runs bridge_queues_each() on each shard that has a bridge's session, and waits for it. */
 void bridge_queues_ask(struct io *io, const struct node *node,
                        void (*fn)(void *ctx, const struct bridge_queue_info *info), void *ctx);
+/* Runs gate_closed_set() on each shard, and waits for it. */
+void gates_closed_set(struct io *io, enum gate_closer by, bool is_closed);
 /* The most processor time that one shard_ask() has taken of a worker since the start. */
 uint64_t shard_ask_us_max(void);
 

@@ -68,16 +68,10 @@ static const struct alarm_help access_alarms[] = {
     {0},
 };
 
-static void access_gate_set(struct shard *sh, void *is_closed)
-{
-    gate_closed_set(sh, GATE_JOIN, *(const bool *)is_closed);
-}
-
 static void access_closed_set(struct admin_env *env, bool is_closed)
 {
     env->awaits_access = is_closed;
-    for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
-        shard_ask(env->conf.io, i, access_gate_set, &is_closed);
+    gates_closed_set(env->conf.io, GATE_JOIN, is_closed);
     LOG(env->conf.log, LOG_NOTICE, "cluster access control %s", is_closed ? "awaited" : "complete");
 }
 

@@ -107,16 +107,10 @@ static void request_send(void *ctx, struct tables_peer *peer, const char *node, 
     peers_ask(a->replica->api->peers, node, request, PEERS_REPEATABLE, on_answer, a);
 }
 
-static void peer_damage_gate_set(struct shard *sh, void *is_closed)
-{
-    gate_closed_set(sh, GATE_PEER_DAMAGE, *(const bool *)is_closed);
-}
-
 static void peer_damage_apply(struct admin_env *env, bool is_closed)
 {
-    struct io *io = env->conf.io;
-    for (uint32_t i = 0; env->awaits_intact_peer != is_closed && i < io_workers(io); i++)
-        shard_ask(io, i, peer_damage_gate_set, &is_closed);
+    if (env->awaits_intact_peer != is_closed)
+        gates_closed_set(env->conf.io, GATE_PEER_DAMAGE, is_closed);
     env->awaits_intact_peer = is_closed;
 }
 
