@@ -159,7 +159,7 @@ class TestBackup(KubeCase):
     def test_the_commands_of_the_manual_bring_the_sessions_into_a_new_cluster(self) -> None:
         folder, values = scratch(), {"users": {"allowAnonymous": True}}
         with open(os.path.join(ROOT, "docs", "operations", "kubernetes.md"), encoding="utf-8") as file:
-            backup, restore = re.findall(r"(?s)```console\n(.*?)```", file.read().split("### Back up")[1].split("###")[0])
+            backup, restore = re.findall(r"(?s)```console\n(.*?)```", file.read().split("## Back up")[1].split("##")[0])
         with open(f"{folder}/my-values.yaml", "w", encoding="ascii") as file:
             json.dump({**SMALL, **values}, file)
 
