@@ -92,10 +92,10 @@ class Recipes(Case):
                    "collect 1883")
 
     def test_a_rolling_upgrade(self) -> None:
-        steps = recipe("Upgrade without losing anything", "backup-and-upgrade")
+        steps = recipe("Upgrade without losing anything", "upgrade")
         self.typed("queue", *(f"on n{n}\n" + steps.replace("18083", str(18082 + n)) for n in (1, 2, 3)), "collect 1885")
 
     def test_a_backup_is_restored_into_a_new_cluster(self) -> None:
-        first, others = re.split(r"(?m)^(?=.*# on each other node)", recipe("Restore a cluster", "backup-and-upgrade"))
+        first, others = re.split(r"(?m)^(?=.*# on each other node)", recipe("Restore a cluster", "backup"))
         self.typed("queue", "covey ctl backup covey.backup", "kill -9 $(cat data/n?/covey.pid)", "eventually '! ss -Hltn | grep .'", "rm -rf data/n?/",
                    first, "on n2", others, "on n3", others, "eventually is_safe", "collect 1885")
