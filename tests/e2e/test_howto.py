@@ -5,19 +5,25 @@ Each section of a page is tried on a machine of its own: namespaces with an empt
 ports, and a node that has been started. Blocks marked `sh` are typed, `yaml` goes into the configuration, and the node is
 started again. Blocks marked `console` need Docker, systemd, a terminal or another server, and are only read. A section that
 links to the recipe for a first user and uses its password file begins with that recipe."""
+import contextlib
 import glob
 import os
+import pathlib
 import re
+import shlex
+import sqlite3
 import subprocess
+import sys
 import unittest
 
 import harness
 from harness import Case
+from test_howto_cluster import blocks as section_blocks
 
 DOCS = os.path.join(harness.ROOT, "docs")
 # The YAML of these pages names servers and libraries that the machine lacks; test_rules_docs.py checks that of rules.
 NOT_TYPED = ("guide/connectors.md", "guide/rule-examples.md", "guide/plugins.md", "guide/writing-plugins.md")
-FIRST_USER = ("guide/authentication.md", "Add, change or remove a user")
+FIRST_USER = ("guide/authentication.md", "Keep users in a password file")
 PLACES = ("/etc/covey", "/var/lib/covey", "/run/covey")
 TYPED_SECONDS_MAX = 60
 
@@ -32,6 +38,11 @@ chown() {{ :; }}    # the package makes the user covey
 trap 'covey stop >/dev/null 2>&1 || true' EXIT
 covey start
 """
+EXAMPLE = """
+start() { setpriv --pdeathsig KILL "$python" example.py "$@" >printed & }
+crash() { kill -9 $!; }
+eventually() { for _ in $(seq 300); do ! eval "$1" || return 0; sleep 0.1; done; return 1; }
+"""
 
 
 def recipes(page):
@@ -41,7 +52,7 @@ def recipes(page):
     found = {}
     for part in parts:
         blocks = [b for b in re.findall(r"^```(\w*)\n(.*?)^```", part, re.M | re.S) if b[0] in ("sh", "yaml")]
-        if "#add-change-or-remove-a-user)" in part and any("/etc/covey/users" in code for _, code in blocks):
+        if "#keep-users-in-a-password-file)" in part and any("/etc/covey/users" in code for _, code in blocks):
             blocks.insert(0, recipes(FIRST_USER[0])[FIRST_USER[1]][0])
         if blocks:
             found[part.split("\n")[0]] = blocks
@@ -93,7 +104,7 @@ class HowTo(Case):
         """The script that certbot calls, with certificates of an authority of our own, while the node runs."""
         found = recipes("guide/listeners-and-tls.md")
         hook, = found["Use a Let's Encrypt certificate"]
-        settings = [b for b in found["Switch on TLS"] if b[0] == "yaml"]
+        settings = [b for b in found["Keep a listener in the file"] if b[0] == "yaml"]
         user = "echo 'anna:correct horse' | covey passwd create --file /etc/covey/users --batch"
         with open(os.path.join(self.bin, "chown"), "w", encoding="ascii", opener=lambda p, f: os.open(p, f, 0o755)) as file:
             file.write("#!/bin/sh\n")      # the package makes the user covey
@@ -106,6 +117,39 @@ cat $L/server.pem $L/ca.pem >$L/fullchain.pem; cp $L/server.key $L/privkey.pem""
             f"first=$({serial})", issue % 90, "/etc/covey/renewed", f"second=$({serial})", "rm -r $L",
             '[ -n "$first" ] && [ -n "$second" ] && [ "$first" != "$second" ]']))
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_a_certificate_is_sent_by_the_api(self) -> None:
+        call, = section_blocks("docs/guide/listeners-and-tls.md", "Switch on TLS")
+        folder = harness.scratch()
+        done = self.type_in("\n".join([
+            f"deploy/make-certs {folder}; cd {folder}; mv server.pem fullchain.pem; mv server.key privkey.pem",
+            "covey ctl config set mqtt.allow_anonymous true", call.replace("KEY:SECRET", "$(covey ctl api_keys add tls administrator)"),
+            "mosquitto_pub -h localhost --cafile ca.pem -t test -m hello"]))
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def with_example(self, program: str, *commands: str) -> pathlib.Path:
+        """Types the commands in a new folder, which it returns. `start` runs the Python program there, and `crash` kills it."""
+        folder = pathlib.Path(harness.scratch())
+        (folder / "example.py").write_text(program, encoding="utf-8")
+        done = self.type_in("\n".join([f"cd {folder}; python={shlex.quote(sys.executable)}", EXAMPLE, *commands]))
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return folder
+
+    def test_the_example_device_gets_commands_that_were_sent_while_it_was_offline(self) -> None:
+        program, by_mqtt = section_blocks("docs/guide/writing-clients.md", "A device that misses no command")
+        by_http, = section_blocks("docs/guide/back-ends.md", "Send a command by HTTP")
+        status = "eventually 'mosquitto_sub -t status/sensor-1 -C 1 -W 20 | grep -x %s'"
+        folder = self.with_example(program, "start", status % "online", "crash", status % "offline", by_mqtt, by_http,
+                                   "start", "eventually 'grep close printed'")
+        self.assertEqual(re.findall("command: (.*)", (folder / "printed").read_text(encoding="utf-8")), ["open", "close"])
+
+    def test_the_example_worker_stores_a_reading_once(self) -> None:
+        program, publish = section_blocks("docs/guide/back-ends.md", "Consume messages with several processes")
+        folder = self.with_example(program, "start worker-1", "eventually 'covey ctl subscriptions list | grep sensors'", "crash",
+                                   "eventually 'covey ctl clients list | grep worker-1.*connected=false'", publish, publish,
+                                   "mosquitto_pub -q 1 -t sensors/last -m nonsense", "start worker-2", "eventually 'grep malformed printed'")
+        with contextlib.closing(sqlite3.connect(folder / "readings.db")) as db:
+            self.assertEqual(db.execute("SELECT * FROM readings").fetchall(), [("sensors/sensor-1/t", 1, 21.5)])
 
     def test_notices_what_does_not_work(self):
         self.assertNotEqual(self.type_in("covey ctl nonsense\n").returncode, 0)
