@@ -20,7 +20,7 @@ KEYS_PAGE = "deploy/covey.yaml"
 COMMANDS, PROGRAM = "node/app/cli/cli_command.c", "node/app/cli/main.c"
 NO_KEY = re.compile(r"\.(c|h|py|js|md|json|sock|log|pid|com|org|local)$")     # files and hosts
 CTL_TABLES = re.compile(r"node/(\w+/)+command_\w+\.c$")
-QUESTIONS_PAGE, DECISIONS = "docs/README.md", "docs/internals/decisions/"
+INDEX_PAGE, DECISIONS = "docs/README.md", "docs/internals/decisions/"
 # tests/e2e/references.py writes these pages. They are for look-up, and as long as the program's tables.
 GENERATED = tuple(f"docs/reference/{name}.md" for name in ("settings", "cli", "http-api", "sql-functions", "alarms"))
 SOURCE_PATH = re.compile(r"(?<![\w./$-])(?:bench|cluster|cmake|deploy|docs|node|proto|sdk|storage|tests)/[\w./*-]*")
@@ -179,22 +179,10 @@ def commands_exist(tree: Tree) -> Iterator[str]:
                     yield f"{name}:{number}: there is no command covey ctl {words[1]} {words[2]}"
 
 
-def questions_are_listed(tree: Tree) -> Iterator[str]:
-    """The page of questions has every heading of the pages with their answers."""
-    if QUESTIONS_PAGE not in tree.files:
-        return
-    text = tree.text(QUESTIONS_PAGE)
-    for page in sorted(set(re.findall(r"^- \[.*\]\(([\w/-]+\.md)#", text, re.M))):
-        name = os.path.join(os.path.dirname(QUESTIONS_PAGE), page)
-        for question in re.findall(r"^### (.*)$", tree.text(name), re.M) if name in tree.files else ():
-            if f"- [{question}]({page}#" not in text:
-                yield f"{QUESTIONS_PAGE}: `{question}` of {page} is not in the list"
-
-
 def pages_are_listed(tree: Tree) -> Iterator[str]:
     """The index of the manual links to every page, and the index of the decisions to every decision."""
     for name in tree.named(".md"):
-        index = DECISIONS + "README.md" if re.match(DECISIONS + r"\d", name) else QUESTIONS_PAGE
+        index = DECISIONS + "README.md" if re.match(DECISIONS + r"\d", name) else INDEX_PAGE
         if name.startswith("docs/") and name != index and index in tree.files:
             if f"]({os.path.relpath(name, os.path.dirname(index))})" not in tree.text(index):
                 yield f"{index}: {name} is not in the list"

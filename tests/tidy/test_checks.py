@@ -79,7 +79,6 @@ BAD = {
                    ({**CONFIGURATION, "docs/a.md": "```yaml\nmqtt: {limit: 1}\n```\n"}, "", "no key mqtt.limit")],
     "commands_exist": [({**PROGRAM, "docs/a.md": "`covey begin`\n"}, "", "no command covey begin"),
                        ({**PROGRAM, "docs/a.md": "```sh\ncovey ctl ban off x\n```\n"}, "", "no command covey ctl ban off")],
-    "questions_are_listed": [({"docs/README.md": "- [A?](B.md#a)\n", "docs/B.md": "### A?\n### C?\n"}, "", "`C?` of B.md")],
     "pages_are_listed": [({"docs/README.md": "[A](a.md)\n", "docs/a.md": "a\n", "docs/b/c.md": "c\n"}, "", "docs/b/c.md is not"),
                          ({"docs/internals/decisions/README.md": "a\n", "docs/internals/decisions/1.md": "a\n"}, "", "1.md is not")],
     "source_paths_exist": [("docs/a.md", "`proto/base/a.h`, `proto/base/z.h`\n", "no proto/base/z.h"),
