@@ -14,6 +14,8 @@
 
 /* ---- in vain -------------------------------------------------------------------------------------- */
 
+const char device_unused_text[] = " are not used yet. ";
+
 static void unused_put(struct call *c, const char *what, const char *section)
 {
     const struct admin_conf *conf = &c->env->conf;
@@ -27,9 +29,9 @@ static void unused_put(struct call *c, const char *what, const char *section)
         end = file + strlen(file);
     }
     text_printf(&c->out,
-                "%s are not used yet. Write this into %.*s, and run covey ctl reload:\n"
+                "%s%sWrite this into %.*s, and run covey ctl reload:\n"
                 "%s: {built_in_database: true}\n",
-                what, (int)(end - file), file, section);
+                what, device_unused_text, (int)(end - file), file, section);
 }
 
 void device_users_unused_put(struct call *c)

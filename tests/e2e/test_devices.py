@@ -9,6 +9,7 @@ import harness
 from api import PASSWORD, Api, ApiCase, cluster_password, first_password, part
 from cluster import ClusterCase
 from harness import until
+from test_ctl_listings import at_terminal
 from test_passwords import BCRYPT_HASH, passwd
 
 USERS = "/authentication/password_based:built_in_database"
@@ -194,6 +195,17 @@ class BesideFiles(DevicesCase):
         self.assertEqual(self.ctl(node, "acl", "add", *rule), "ok\n" + rules)
         self.assertTrue(self.ctl(node, "acl", "list", status=1).endswith("everything.\n" + rules))
         self.assertEqual(self.ctl(node, "acl", "del", *rule), "ok\n")
+
+    def test_a_terminal_is_advised_to_use_the_switch(self) -> None:
+        self.needs_covey()
+        node = self.with_http(CHEAP)
+        for switch, add in (("authentication", "devices add %s halle-7"), ("authorization", "acl add allow all publish %s")):
+            advice = f"devices switch {switch} on"
+            self.assertRegex(at_terminal(node, add % "a")[1], f"^ok\n.* not used yet. To use them on all nodes, run:\ncovey ctl {advice}\n$")
+            self.ctl(node, *advice.split())
+            self.assertEqual(at_terminal(node, add % "b"), (0, "ok\n"))
+        overridden = self.with_http({**CHEAP, "authentication.built_in_database": False})
+        self.assertIn("{built_in_database: true}", at_terminal(overridden, "devices add a halle-7")[1])
 
     def test_files_and_database(self):
         self.needs_covey()

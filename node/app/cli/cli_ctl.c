@@ -13,6 +13,8 @@
 #include "node/app/cli/ctl_rows.h"
 #include "node/app/cli/terminal.h"
 #include "node/backup/origin.h"
+#include "node/users/device_command.h"
+#include "node/users/switch_file.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -174,6 +176,50 @@ static enum err warned_send(const struct config *conf, const char *const *words,
     return e;
 }
 
+/* Returns the switch that a terminal is advised to turn on if the command adds something unused, or SWITCHES.
+ * A switch has no effect while the configuration sets its key to false. */
+static enum device_switch switch_to_advise(const struct config *conf, const char *const *words, size_t n)
+{
+    if (!terminal_is_output() || n < 2 || strcmp(words[1], "add") != 0)
+        return SWITCHES;
+    if (strcmp(words[0], "devices") == 0 && conf->auth.database != CONFIG_NO)
+        return SWITCH_AUTHENTICATION;
+    if (strcmp(words[0], "acl") == 0 && conf->authorization.database != CONFIG_NO)
+        return SWITCH_AUTHORIZATION;
+    return SWITCHES;
+}
+
+/* Prints the answer with `devices switch` in place of the node's advice to edit its file. The node keeps that
+ * advice, because it is part of the released output for scripts. */
+static enum err advised_send(const struct config *conf, const char *const *words, size_t n,
+                             enum device_switch s, int *status)
+{
+    char *text;
+    FILE *out = terminal_answers();
+    const enum err e = cli_ctl_text(conf, words, n, &text, status);
+    const char *unused = *status == 0 ? strstr(text, device_unused_text) : NULL;
+    fwrite(text, 1, unused ? (size_t)(unused - text) : strlen(text), out);
+    if (unused)
+        fprintf(out, "%sTo use them on all nodes, run:\ncovey ctl devices switch %s on\n", device_unused_text,
+                switch_name(s));
+    fflush(out);
+    free(text);
+    return e;
+}
+
+static enum err command_send(const struct config *conf, const char *const *words, size_t n, int *status)
+{
+    const char *warning = warning_prefix(words, n);
+    const enum device_switch advised = switch_to_advise(conf, words, n);
+    if (command_is_misused(words, (uint32_t)n))
+        return misuse_send(conf, words, n, status);
+    if (warning)
+        return warned_send(conf, words, n, warning, status);
+    if (advised != SWITCHES)
+        return advised_send(conf, words, n, advised, status);
+    return ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, terminal_answers(), status);
+}
+
 static int words_run(const struct config *conf, const char *const *words, size_t n)
 {
     int status = 1;
@@ -193,11 +239,7 @@ static int words_run(const struct config *conf, const char *const *words, size_t
         return join_confirm(conf, words) ? cli_join(conf, words[2]) : 1;
     if (!cli_confirm(conf, words, &n))
         return 1;
-    const char *warning = warning_prefix(words, n);
-    enum err e = command_is_misused(words, (uint32_t)n) ? misuse_send(conf, words, n, &status)
-                 : warning                              ? warned_send(conf, words, n, warning, &status)
-                           : ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, terminal_answers(),
-                                      &status);
+    const enum err e = command_send(conf, words, n, &status);
     if (e == ERR_CLOSED && strcmp(words[0], "help") == 0)
         return help_offline(conf);
     if (e)
