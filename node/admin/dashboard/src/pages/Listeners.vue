@@ -64,7 +64,7 @@ async function changed() {
   <page-head :title="t('nav.listeners')" />
   <main-button :disabled="poll.isLoading.value" data-test="listener-add" @click="edited = ''">{{ t("listener.add") }}</main-button>
   <section-notes :sections="sections" />
-  <section class="card flush">
+  <section class="card flush listeners">
     <data-table :columns="columns" :rows="listeners" :row-key="(l) => l.id" :caption="t('nav.listeners')" :is-loading="poll.isLoading.value"
       :error="poll.error.value" :empty="t('listener.none')">
       <template #type="{ row }">{{ te(`listener.types.${row.type}`) ? t(`listener.types.${row.type}`) : row.type }}</template>
