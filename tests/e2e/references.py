@@ -222,7 +222,8 @@ def http_api() -> str:
     return page("HTTP API",
                 "This page lists every call below `/api/v5`, with its query parameters and the fields of its JSON body. Required ones "
                 "are bold. A running node describes each field and each response at http://127.0.0.1:18083/api-docs, and as OpenAPI 3.0 "
-                "at `/api-docs/swagger.json`. [The guide](../guide/dashboard-and-api.md) covers logins, paging, errors and clusters.",
+                "at `/api-docs/swagger.json`. [The guide](../guide/dashboard-and-api.md) covers logins, and "
+                "[Write a back end](../guide/back-ends.md#lists-errors-and-results) paging, errors and clusters.",
                 "that OpenAPI description", {name: "\n".join(calls) for name, calls in sorted(sections.items())})
 
 
