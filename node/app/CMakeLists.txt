@@ -30,6 +30,7 @@ covey_library(NAME node_app
     config/config_cluster.c
     config/config_env.c
     config/config_files.c
+    config/config_attrs.c
     config/config_hooks.c
     config/config_keys.c
     config/config_listener_check.c

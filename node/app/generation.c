@@ -39,6 +39,7 @@ static void dashboard_listener_add(struct generation *g)
 {
     struct settings *s = &g->listener_settings[g->listeners_n];
     *s = g->settings;
+    s->publisher_properties = g->conf->mqtt.publisher_properties.list;
     s->listener = "dashboard:local";
     s->is_internal = s->anonymous_allowed = true;
     s->limits[LIMIT_ADDRESS].is_on = false;
@@ -52,6 +53,7 @@ static void bridge_listener_add(struct generation *g)
 {
     struct settings *s = &g->listener_settings[g->listeners_n];
     *s = g->settings;
+    s->publisher_properties = g->conf->mqtt.publisher_properties.list;
     s->listener = "bridge:local";
     s->is_internal = s->is_for_bridges = s->anonymous_allowed = s->wildcard_available = true;
     s->client_id_bytes_max = s->inflight_max = s->receive_max = UINT16_MAX;
@@ -85,6 +87,8 @@ struct generation *generation_new(const struct config *boot, json_t *names, cons
     }
     dashboard_listener_add(g);
     bridge_listener_add(g);
+    g->settings.listeners = g->listener_settings;
+    g->settings.listeners_n = g->listeners_n;
     return g;
 }
 

@@ -26,13 +26,15 @@ static const char *const may_differ[] = {
     "dashboard.default_*"};
 static const char *const access_keys[] = {"authentication.*",     "authorization.*",
                                           "user_sources",         "plugins.*",
-                                          "mqtt.allow_anonymous", "mqtt.use_username_as_clientid"};
+                                          "mqtt.allow_anonymous", "mqtt.use_username_as_clientid",
+                                          "mqtt.client_attrs",    "mqtt.publisher_properties"};
 /* A listener that is a cluster setting is one listener on all nodes, so they have to agree on these keys of
  * it. */
 static const char *const listener_access_keys[] = {
     "*.access_rules", "*.allow_anonymous",      "*.authentication",
     "*.mountpoint",   "*.password_file",        "*.use_username_as_clientid",
-    "*.verify",       "*.fail_if_no_peer_cert", "*.peer_cert_as_*"};
+    "*.verify",       "*.fail_if_no_peer_cert", "*.peer_cert_as_*",
+    "*.client_attrs", "*.publisher_properties"};
 /* Release 0.3.0 compares only these. */
 static const char *const compared_since_0_3[] = {
     "authentication.*",    "authorization.*",   "auto_subscribe.*", "cluster.without_majority",

@@ -126,6 +126,13 @@ static const void *restriction_value(const struct restriction *r, const struct c
 
 /* ---- losses ---- */
 
+static bool attrs_change(const struct config_listener *before, const struct config_listener *after)
+{
+    return !bytes_eq(bytes_str(before->client_attrs.list), bytes_str(after->client_attrs.list)) ||
+           !bytes_eq(bytes_str(before->publisher_properties.list),
+                     bytes_str(after->publisher_properties.list));
+}
+
 /* A reload removes, disables and moves only the listeners that are cluster settings, before or after it. */
 static json_t *listener_losses(const struct config *now, const struct config *next,
                                const struct config_listener *before)
@@ -148,7 +155,8 @@ static json_t *listener_losses(const struct config *now, const struct config *ne
             json_push(limits, json_of_str(r->limit));
     }
     const bool has_less_capacity = after && after->max_connections < before->max_connections;
-    return json_pack("{sb sb si si so sI}", "is_removed", is_removed, "closes",
+    return json_pack("{sb sb si si so sI}", "disconnects",
+                     is_removed || (after && attrs_change(before, after)), "closes",
                      is_removed || is_disabled || is_moved || is_stopped, "logins",
                      (int)(listener_logins(before) & ~kept), "refuses", (int)refuses, "limits", limits,
                      "capacity", (json_int_t)(has_less_capacity ? after->max_connections : 0));

@@ -3,6 +3,7 @@ find_library(CRYPT_LIBRARY crypt REQUIRED)
 covey_library(NAME node_auth
   SOURCES
     acl_conditions.c
+  attr_templates.c
     hook.c
     hook_dialect.c
     jwt.c

@@ -6,6 +6,7 @@
 #include "proto/base/json_escape.h"
 #include "proto/base/mem.h"
 #include "proto/base/placeholder.h"
+#include "proto/topic/placeholders.h"
 #include "proto/topic/utf8.h"
 
 #include <ctype.h>
@@ -19,15 +20,12 @@
 
 enum { FOR_AUTHN = 1 << HOOK_AUTHN, FOR_AUTHZ = 1 << HOOK_AUTHZ };
 
+/* The placeholders that only requests have. placeholders.h has those about the client. */
 static const struct {
     const char *name;
     size_t at;
     unsigned uses;
 } placeholders[] = {
-    {"${clientid}", offsetof(struct hook_values, client_id), FOR_AUTHN | FOR_AUTHZ},
-    {"${username}", offsetof(struct hook_values, username), FOR_AUTHN | FOR_AUTHZ},
-    {"${peerhost}", offsetof(struct hook_values, peerhost), FOR_AUTHN | FOR_AUTHZ},
-    {"${cert_common_name}", offsetof(struct hook_values, cert_common_name), FOR_AUTHN | FOR_AUTHZ},
     {"${password}", offsetof(struct hook_values, password), FOR_AUTHN},
     {"${topic}", offsetof(struct hook_values, topic), FOR_AUTHZ},
     {"${action}", offsetof(struct hook_values, action), FOR_AUTHZ},
@@ -37,18 +35,33 @@ static const struct {
     {"${access}", offsetof(struct hook_values, access), FOR_AUTHZ},
 };
 
-/* Its number, when one begins here; else -1. */
-static int placeholder_at(const char *text)
+struct filling {
+    size_t n; /* of the placeholder; 0: none begins here */
+    unsigned uses;
+    struct bytes value;
+};
+static const struct hook_values no_values;
+
+static struct filling placeholder_at(const char *text, const struct hook_values *v)
 {
+    struct placeholder p;
+    if (*text != '$')
+        return (struct filling){0};
+    if (placeholder_parse(bytes_str(text), PLACEHOLDERS_OF_REQUEST, &p)) {
+        const struct client_values client = {.client_id = v->client_id,
+                                             .username = v->username,
+                                             .peerhost = v->peerhost,
+                                             .cert_name = v->cert_common_name,
+                                             .attrs = v->attrs};
+        return (struct filling){p.text.n, p.kind == PLACEHOLDER_ATTR ? FOR_AUTHZ : FOR_AUTHN | FOR_AUTHZ,
+                                placeholder_value(&p, &client)};
+    }
     for (size_t i = 0; i < array_len(placeholders); i++)
         if (strncmp(text, placeholders[i].name, strlen(placeholders[i].name)) == 0)
-            return (int)i;
-    return -1;
-}
-
-static struct bytes value_of(const struct hook_values *v, int placeholder)
-{
-    return *(const struct bytes *)(const void *)((const char *)v + placeholders[placeholder].at);
+            return (struct filling){
+                strlen(placeholders[i].name), placeholders[i].uses,
+                *(const struct bytes *)(const void *)((const char *)v + placeholders[i].at)};
+    return (struct filling){0};
 }
 
 /* EMQX 4 writes %u where a user name is to stand. Two hexadecimal digits behind the sign are a byte in a URL.
@@ -68,15 +81,14 @@ const char *hook_template_judge(const char *template, enum hook_use use)
     if (has_percent_sign_name(template))
         return "has a placeholder that is not known: ${username}, ${clientid} and so on are written with a $";
     for (const char *p = template; (p = strstr(p, "${")); p++) {
-        int i = placeholder_at(p);
-        if (i >= 0 && (placeholders[i].uses & 1u << use))
+        if (placeholder_at(p, &no_values).uses & 1u << use)
             continue;
         return use == HOOK_AUTHN
                    ? "has a placeholder that is not known: there are ${clientid}, ${username}, "
                      "${password}, ${peerhost} and ${cert_common_name}"
                    : "has a placeholder that is not known: there are ${clientid}, ${username}, "
                      "${peerhost}, ${cert_common_name}, ${topic}, ${action}, ${access}, ${qos}, "
-                     "${retain} and ${mountpoint}";
+                     "${retain}, ${mountpoint} and ${client_attrs.NAME}";
     }
     return NULL;
 }
@@ -135,20 +147,17 @@ static size_t value_put(char *out, struct bytes v, enum hook_encoding encoding)
 char *hook_fill(const char *template, enum hook_encoding encoding, const struct hook_values *v)
 {
     size_t most = strlen(template) + ENCODED_MAX + 2;
-    for (const char *p = template; (p = strstr(p, "${")); p++) {
-        int i = placeholder_at(p);
-        if (i >= 0)
-            most += ENCODED_MAX * value_of(v, i).n;
-    }
+    for (const char *p = template; (p = strstr(p, "${")); p++)
+        most += ENCODED_MAX * placeholder_at(p, v).value.n;
     char *out = mem_alloc(most), *at = out;
     while (*template) {
-        int i = placeholder_at(template);
-        if (i < 0) {
+        const struct filling f = placeholder_at(template, v);
+        if (!f.n) {
             *at++ = *template ++;
             continue;
         }
-        at += value_put(at, value_of(v, i), encoding);
-        template += strlen(placeholders[i].name);
+        at += value_put(at, f.value, encoding);
+        template += f.n;
     }
     *at = 0;
     return out;
@@ -156,7 +165,7 @@ char *hook_fill(const char *template, enum hook_encoding encoding, const struct 
 
 bool hook_body_is_json(const char *template)
 {
-    struct hook_values v;
+    struct hook_values v = {0}; /* an attribute may be missing, so it needs quotes */
     struct bytes *const all[] = {&v.client_id, &v.username,   &v.peerhost, &v.cert_common_name,
                                  &v.password,  &v.topic,      &v.action,   &v.qos,
                                  &v.retain,    &v.mountpoint, &v.access};
@@ -176,8 +185,7 @@ bool hook_body_is_json(const char *template)
 static char *query_put(char *out, const char *text)
 {
     while (*text) {
-        int i = placeholder_at(text);
-        size_t n = i < 0 ? 0 : strlen(placeholders[i].name);
+        size_t n = placeholder_at(text, &no_values).n;
         memcpy(out, text, n);
         out += n ? n : url_put(out, (uint8_t)*text);
         text += n ? n : 1;
@@ -265,11 +273,27 @@ static const char *limits_read(const json_t *o, struct hook_reply *r)
     return json_is_null(acl) || acl_lines(acl, &r->acl, &r->is_acl_whole, &why) ? NULL : why;
 }
 
+/* A cached reply serves all listeners, so it keeps the members that this one does not use, too. */
+static char *login_values_read(json_t *client_attrs)
+{
+    struct buffer values = {0};
+    const char *name;
+    json_t *value;
+    json_object_foreach (client_attrs, name, value) {
+        char placeholder[ATTR_VALUE_BYTES_MAX], number[JWT_NUMBER_N];
+        snprintf(placeholder, sizeof placeholder, "${login.%s}", name);
+        if (attr_name_is_valid(bytes_str(name)))
+            attrs_add(&values, bytes_str(placeholder), jwt_value_text(value, number));
+    }
+    return attrs_take(&values);
+}
+
 void hook_reply_fini(struct hook_reply *r)
 {
     free(r->acl);
     free(r->left_out);
-    r->acl = r->left_out = NULL;
+    free(r->login_values);
+    r->acl = r->left_out = r->login_values = NULL;
 }
 
 struct hook_reply hook_reply_read(long status, struct bytes body)
@@ -282,6 +306,7 @@ struct hook_reply hook_reply_read(long status, struct bytes body)
     if (result && strcmp(result, "allow") == 0) {
         r.answer = HOOK_ALLOW;
         r.is_superuser = json_is_true(json_object_get(o, "is_superuser"));
+        r.login_values = login_values_read(json_object_get(o, "client_attrs"));
         r.fault = limits_read(o, &r);
         if (r.fault) {
             hook_reply_fini(&r);

@@ -15,6 +15,7 @@ struct hook_values {
     struct bytes password;                   /* HOOK_AUTHN only */
     struct bytes topic, action, qos, retain; /* HOOK_AUTHZ only */
     struct bytes mountpoint;                 /* HOOK_AUTHZ only */
+    struct bytes attrs;                      /* HOOK_AUTHZ only, for ${client_attrs.NAME} */
     struct bytes access;                     /* the action as a number, see hook_dialect_values() */
 };
 
@@ -25,8 +26,8 @@ enum hook_encoding {
 };
 
 /* What is wrong with a template; NULL: nothing. It may have ${clientid}, ${username}, ${peerhost} and
- * ${cert_common_name}, and by its use ${password}, or ${topic}, ${action}, ${access}, ${qos}, ${retain} and
- * ${mountpoint}. */
+ * ${cert_common_name}, and by its use ${password}, or ${topic}, ${action}, ${access}, ${qos}, ${retain},
+ * ${mountpoint} and ${client_attrs.NAME}. */
 const char *hook_template_judge(const char *template, enum hook_use use);
 /* Of a URL as well: what a client sends may only be in its query, for elsewhere it would choose whom or what
  * is asked. */
@@ -56,7 +57,8 @@ struct hook_reply {
     char *acl;            /* the same: what the client may, see jwt_acl(); NULL: nothing is said of it */
     bool is_acl_whole;
     char *left_out; /* the same: the first allowing entry that is not understood, and not in `acl`; or NULL */
-    uint64_t until_s;  /* the same: Unix time at which the client is to go; 0: none */
+    char *login_values; /* the same: the members of client_attrs, see attr_templates.h; or NULL */
+    uint64_t until_s;   /* the same: Unix time at which the client is to go; 0: none */
     const char *fault; /* of what would have limited a client that is allowed, which is denied for it; NULL */
 };
 /* As EMQX takes them: 200 with {"result": "allow" | "deny" | "ignore", "is_superuser": true | false, "acl":

@@ -199,7 +199,7 @@ json_t *jwt_claim_find(const json_t *claims, const char *name)
     return NULL;
 }
 
-static struct bytes value_text(const json_t *v, char number[JWT_NUMBER_N])
+struct bytes jwt_value_text(const json_t *v, char number[JWT_NUMBER_N])
 {
     if (json_is_string(v))
         return bytes_of(json_string_value(v), json_string_length(v));
@@ -211,7 +211,7 @@ static struct bytes value_text(const json_t *v, char number[JWT_NUMBER_N])
 
 struct bytes jwt_claim(const struct jwt *t, const char *name, char number[JWT_NUMBER_N])
 {
-    return value_text(jwt_claim_find(t->claims, name), number);
+    return jwt_value_text(jwt_claim_find(t->claims, name), number);
 }
 
 static bool has_word(const char *words, struct bytes word)
@@ -237,7 +237,7 @@ bool jwt_claim_is(const struct jwt *t, const char *name, struct bytes value)
         has_word(json_string_value(v), value))
         return true;
     for (size_t i = 0; i < n; i++) {
-        struct bytes one = value_text(json_is_array(v) ? json_array_get(v, i) : v, number);
+        struct bytes one = jwt_value_text(json_is_array(v) ? json_array_get(v, i) : v, number);
         if (one.p && bytes_eq(one, value))
             return true;
     }

@@ -52,4 +52,7 @@ struct jwt_keys {
     struct jwt_key v[JWT_KEYS_MAX];
 };
 
+/* Returns a string, or the digits of a whole number in `number`. p is NULL for other values. */
+struct bytes jwt_value_text(const json_t *v, char number[JWT_NUMBER_N]);
+
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/change/auto_subscribe.h"
 
+#include "node/core/access/client_attrs.h"
 #include "node/core/conn_i.h"
 #include "node/kit/expand.h"
 #include "node/core/mount.h"
@@ -60,7 +61,8 @@ bool auto_subscribe_check(const char *text, char *why, size_t n)
                      topic_verdict_text(v));
             return false;
         }
-        const char *fault = topic_template_judge(item.filter, EXPAND_NO_GROUPS);
+        const char *fault =
+            topic_template_judge(item.filter, PLACEHOLDERS_OF_AUTO_SUBSCRIBE, EXPAND_NO_GROUPS);
         if (fault) {
             snprintf(why, n, "%.*s %s", (int)item.filter.n, (const char *)item.filter.p, fault);
             return false;
@@ -81,12 +83,12 @@ static void one(struct conn *c, struct subscribe_item item)
     struct shard *sh = c->shard;
     uint8_t filter[EXPAND_BYTES_MAX];
     /* No rule is asked, so who calls himself bob/x must not get what is below the topic of bob. */
-    struct expand_names names = {.client_id = session_id(s), .are_levels = true};
+    struct expand_names names = {.client = conn_values(c, session_id(s), bytes_str(s->username)),
+                                 .kinds = PLACEHOLDERS_OF_AUTO_SUBSCRIBE,
+                                 .are_levels = true};
     const char *why = "the client's name makes no topic";
     char id[LOG_ESCAPED_MAX];
     uint32_t n;
-    if (s->username)
-        names.username = bytes_str(s->username);
     if (topic_expand(item.filter, &names, filter, &n)) {
         item.filter = bytes_of(filter, n);
         if (c->is_mounted)

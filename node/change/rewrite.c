@@ -47,7 +47,9 @@ static bool rule_parse(struct bytes text, struct rule *r, char *why, size_t n)
         return false;
     }
     r->pattern = pattern_new(expression, why, n);
-    const char *fault = r->pattern ? topic_template_judge(r->dest, pattern_groups_count(r->pattern)) : NULL;
+    const char *fault =
+        r->pattern ? topic_template_judge(r->dest, PLACEHOLDERS_OF_REWRITE, pattern_groups_count(r->pattern))
+                   : NULL;
     if (r->pattern && r->actions == REWRITE_PUBLISH &&
         (memchr(r->dest.p, '#', r->dest.n) || memchr(r->dest.p, '+', r->dest.n)))
         fault = "has a wildcard, and nobody can publish to such a topic";
@@ -123,7 +125,9 @@ struct bytes rewrite_topic(struct rewrite *r, enum rewrite_action action, struct
 {
     struct topic_filter f = {.filter = topic};
     struct bytes groups[EXPAND_GROUPS];
-    struct expand_names names = {.client_id = client_id, .username = username, .groups = groups};
+    struct expand_names names = {.client = {.client_id = client_id, .username = username},
+                                 .kinds = PLACEHOLDERS_OF_REWRITE,
+                                 .groups = groups};
     uint32_t n;
     if (action == REWRITE_SUBSCRIBE && topic_filter_parse(topic, 0, &f) != TOPIC_OK)
         return topic;

@@ -6,6 +6,7 @@ set_source_files_properties(${generated} PROPERTIES COMPILE_OPTIONS "-w;-I${CMAK
 covey_library(NAME node_core SOURCES
   access/bans_change.c
   access/bans_enforce.c
+  access/client_attrs.c
   access/client_id.c
   access/enhanced.c
   access/gate.c
@@ -22,6 +23,7 @@ covey_library(NAME node_core SOURCES
   access/review_denial.c
   access/review_walk.c
   access/ruling.c
+  access/tenant.c
   access/verdicts.c
   access/vet.c
   alias_in.c
@@ -111,6 +113,7 @@ covey_library(NAME node_core SOURCES
   publication_route.c
   publish.c
   publish_out.c
+  publisher.c
   refusals.c
   retain/delayed.c
   retain/delayed_pace.c

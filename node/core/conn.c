@@ -97,8 +97,8 @@ void conn_extra_trim(struct conn *c)
 {
     const struct conn_extra *x = c->extra;
     if (!x || x->parked || x->login || x->enhanced || x->late || x->going || x->auth_method || x->identity ||
-        x->acl || x->login_name || x->until_ms || x->edge || x->members || x->qos0_wait || x->renewed.now ||
-        !list_is_empty(&x->congested_link))
+        x->acl || x->login_name || x->attrs || x->until_ms || x->edge || x->members || x->qos0_wait ||
+        x->renewed.now || !list_is_empty(&x->congested_link))
         return;
     free(c->extra);
     c->extra = NULL;
@@ -208,7 +208,7 @@ void conn_pace(struct conn *c)
     uint32_t n = c->ackq ? c->ackq->n : 0;
     const struct conn_extra *x = c->extra;
     bool pause = c->is_unkept ||
-                 (x && (x->parked || late_is_waiting(x->late) || x->exchange || x->is_edge_full ||
+                 (x && (x->parked || late_is_waiting(x->late) || x->exchange || c->is_edge_full ||
                         !list_is_empty(&x->congested_link))) ||
                  (c->pace && c->pace->until_ms) || (c->read_paused ? n > ACKQ_RESUME : n >= ACKQ_PAUSE);
     if (pause != c->read_paused) {

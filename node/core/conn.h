@@ -105,7 +105,7 @@ struct conn_extra {
     struct edge *edge;          /* NULL: the connection has nothing to do with a partition's leader */
     struct group_member *members; /* its shared subscriptions, see backlog/member.h */
     struct qos0_wait *qos0_wait;  /* NULL: no message waits, see session/qos0_wait.h */
-    bool is_edge_full;            /* the edge takes no packets now */
+    char *attrs;                  /* see access/client_attrs.h; NULL: none; owned */
     struct uidset renewed;        /* hashes of topics, see retained_renew() in publish.c */
 };
 
@@ -158,6 +158,8 @@ struct conn {
         replaces_remote : 1; /* another node has closed a connection of the same user and client id for it */
     uint8_t login_step : 2;  /* enum login_step, see login_order.h */
     uint8_t is_id_assigned : 1; /* its CONNECT had no client id, and got one by client_id.h */
+    uint8_t is_edge_full : 1;   /* the edge takes no packets now */
+    uint8_t is_amended : 1;     /* its messages go through publisher_amend() */
     uint16_t receive_used;      /* QoS 1 and 2 from the client not yet acknowledged [MQTT-3.3.4-7] */
     uint16_t alias_out_max;     /* the client's Topic Alias Maximum */
     struct conn_peer peer;

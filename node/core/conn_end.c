@@ -37,6 +37,7 @@ void conn_fini(struct conn *c)
     free(conn_extra(c)->auth_method);
     acl_unref(conn_extra(c)->acl);
     free(conn_extra(c)->login_name);
+    free(conn_extra(c)->attrs);
     free(c->extra);
     c->extra = NULL;
 }

@@ -11,6 +11,7 @@
 #include "node/core/pace.h"
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/publication.h"
+#include "node/core/publisher.h"
 #include "node/core/roam/claim_tell.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -18,6 +19,7 @@
 #include "node/core/session/will.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -82,6 +84,7 @@ static void conn_begin(struct conn *c, const struct connect *k, const struct mou
         c->alias_out_max =
             k->topic_alias_max < set->topic_alias_out_max ? k->topic_alias_max : set->topic_alias_out_max;
     c->is_mounted = mount != NULL;
+    c->is_amended = c->is_mounted || set->publisher_properties;
     c->own_form = c->is_mounted || c->alias_out_max || c->is_delegated;
 }
 
@@ -286,9 +289,9 @@ static bool will_take(struct conn *c, struct connect *k, struct bytes id, const 
         *is_granted = tunnel_of(c)->is_will_granted;
     else if (!connect_will_decide(c, k, id, is_granted))
         return false;
+    k->will.props = publisher_props(c, id, connect_username(c, k), mount, k->will.props);
     if (!mount)
         return true;
-    k->will.props = mount_props(sh, mount, k->will.props);
     struct bytes whole = mount_topic(sh, mount, k->will.topic);
     if (whole.p == k->will.topic.p)
         return connect_refuse(c, RC_TOPIC_NAME_INVALID, will_reserved);
@@ -371,6 +374,7 @@ bool connect_accept(struct conn *c, struct connect *k, const struct connack *dec
         id = id.n ? id : connect_id_assign(c->shard, assigned);
         a.assigned_client_id = id; /* [MQTT-3.1.3-7] */
     }
+    a.assigned_client_id = client_id_bare(a.assigned_client_id);
     const char *why;
     bool will_granted = false;
     struct mount *mount = mount_new(c->shard, set->mountpoint, c, id, connect_username(c, k), &a.code, &why);

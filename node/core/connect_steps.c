@@ -12,6 +12,7 @@
 #include "node/core/roam/claim.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
+#include "proto/base/tenant_id.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -37,6 +38,10 @@ static enum reason connect_judge(const struct conn *c, const struct connect *k, 
     if (client_id_is_backlog(k->client_id)) {
         *text =
             "Client Identifiers that begin with " BACKLOG_ID_PREFIX " are reserved for shared subscriptions";
+        return RC_CLIENT_ID_NOT_VALID;
+    }
+    if (client_id_has_tenant_prefix(k->client_id)) {
+        *text = "Client Identifiers that begin with " TENANT_ID_PREFIX " are reserved for tenants";
         return RC_CLIENT_ID_NOT_VALID;
     }
     if ((k->client_id.n == 0 || c->is_id_assigned) &&
@@ -96,6 +101,20 @@ static bool connect_begin(struct conn *c, struct connect *k, uint8_t *body, uint
     return code == RC_SUCCESS ? login_begin(c, k, body, n) : connect_refuse(c, code, text);
 }
 
+bool connect_with_id(struct conn *c, const struct connect *sent, struct bytes body, struct bytes id,
+                     bool (*step)(struct conn *c, struct connect *k, uint8_t *body, uint32_t n))
+{
+    uint32_t n = body.n;
+    c->is_id_assigned |= sent->client_id.n == 0;
+    uint8_t *copy = client_id_replace(body.p, &n, sent, id);
+    struct connect k = connect_again(c->shard, copy, n);
+    const bool go_on = step(c, &k, copy, n);
+    c->shard->connecting = bytes_of(NULL, 0);
+    sodium_memzero(copy, n);
+    free(copy);
+    return go_on;
+}
+
 /* Goes on with a copy of the CONNECT that has the listener's client id, so that nothing sees the client's. */
 static bool connect_begin_renamed(struct conn *c, const struct connect *sent, const uint8_t *body, uint32_t n)
 {
@@ -105,14 +124,7 @@ static bool connect_begin_renamed(struct conn *c, const struct connect *sent, co
         c->shard->connecting = sent->client_id;
         return connect_refuse(c, f.code, f.text);
     }
-    c->is_id_assigned = sent->client_id.n == 0;
-    uint8_t *copy = client_id_replace(body, &n, sent, id);
-    struct connect k = connect_again(c->shard, copy, n);
-    const bool go_on = connect_begin(c, &k, copy, n);
-    c->shard->connecting = bytes_of(NULL, 0);
-    sodium_memzero(copy, n);
-    free(copy);
-    return go_on;
+    return connect_with_id(c, sent, bytes_of(body, n), id, connect_begin);
 }
 
 bool on_connect(struct conn *c, uint8_t *body, uint32_t n)
@@ -146,7 +158,8 @@ struct connect connect_again(struct shard *sh, uint8_t *body, uint32_t n)
 bool connect_vetted(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n)
 {
     const struct ask_ops *server = c->shard->gate.asks.ops;
-    if (c->settings->id_from == ID_FROM_USERNAME && !bytes_eq(k->client_id, connect_username(c, k)))
+    if (c->settings->id_from == ID_FROM_USERNAME &&
+        !bytes_eq(client_id_bare(k->client_id), connect_username(c, k)))
         return connect_refuse(
             c, RC_CLIENT_ID_NOT_VALID,
             "The User Name becomes the Client Identifier, and is not the authenticated name");

@@ -1,27 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/mount.h"
+#include "node/core/access/client_attrs.h"
 #include "node/core/clock/own_time.h"
 
 #include "node/core/retain/delayed_topic.h"
 #include "node/kit/expand.h"
-#include "node/rights/identity.h"
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/base/placeholder.h"
+#include "proto/base/tenant_id.h"
 
 #include <stdlib.h>
 
 /* A prefix and a topic, each as long as a topic may be. */
 enum { MOUNTED_BYTES_MAX = 2 * EXPAND_BYTES_MAX };
 
-enum { CLIENT_ID, USERNAME, CERT_NAME, NAMES };
-static const char *const names[NAMES] = {"${clientid}", "${username}", "${cert_common_name}"};
-static const char *const short_names[NAMES] = {"%c", "%u", NULL};
-
-static bool has_name(const char *template, int name)
+static bool has_name(const char *template, enum placeholder_kind kind)
 {
-    return strstr(template, names[name]) || (short_names[name] && strstr(template, short_names[name]));
+    return template_has(bytes_str(template), (unsigned)kind | PLACEHOLDERS_SHORT);
 }
 
 const char *mount_judge(const char *template)
@@ -29,18 +26,23 @@ const char *mount_judge(const char *template)
     struct bytes t = bytes_str(template);
     if (placeholder_near_in(t))
         return PLACEHOLDER_NEAR;
-    for (const char *at = template; (at = strstr(at, "${")); at++) {
-        bool is_known = false;
-        for (int i = 0; i < NAMES; i++)
-            is_known |= strncmp(at, names[i], strlen(names[i])) == 0;
-        if (!is_known)
-            return "may have the placeholders ${clientid}, ${username} and ${cert_common_name}";
-    }
+    if (template_has_unknown(t, PLACEHOLDERS_OF_MOUNTPOINT))
+        return "may have the placeholders ${clientid}, ${username}, ${cert_common_name} and "
+               "${client_attrs.NAME}";
     if (t.n && t.p[t.n - 1] != '/')
         return "must end with /, as tenant/${clientid}/";
     if (t.n && t.p[0] == '$' && t.p[1] != '{')
         return "must not begin with $";
     return topic_name_check(t, 0) == TOPIC_OK || !t.n ? NULL : "must not have + or # in it";
+}
+
+struct bytes mount_tenants_root(const char *template)
+{
+    const char *tenant = strstr(template, MOUNT_TENANT_LEVEL);
+    if (!tenant || (tenant > template && tenant[-1] != '/'))
+        return bytes_of(NULL, 0);
+    const struct bytes root = bytes_of(template, (size_t)(tenant - template));
+    return template_has(root, PLACEHOLDERS_OF_MOUNTPOINT) ? bytes_of(NULL, 0) : root;
 }
 
 /* One level, and nothing else. */
@@ -56,21 +58,27 @@ static bool refuse(enum reason code, const char *text, enum reason *out, const c
     return false;
 }
 
-static bool names_judge(const char *template, const struct expand_names *k, enum reason *code,
+static bool names_judge(const char *template, const struct client_values *k, enum reason *code,
                         const char **why)
 {
-    if (has_name(template, CLIENT_ID) && !is_level(k->client_id))
+    if (has_name(template, PLACEHOLDER_CLIENT_ID) && !is_level(client_id_bare(k->client_id)))
         return refuse(RC_CLIENT_ID_NOT_VALID,
                       "The Client Identifier makes no mountpoint: +, # and / cannot be in it", code, why);
-    if (has_name(template, USERNAME) && !is_level(k->username))
+    if (has_name(template, PLACEHOLDER_USERNAME) && !is_level(k->username))
         return refuse(RC_BAD_USER_NAME_OR_PASSWORD,
                       "The user name makes no mountpoint: it is needed, and +, # and / cannot be in it", code,
                       why);
-    if (has_name(template, CERT_NAME) && !is_level(*k->cert_name))
+    if (has_name(template, PLACEHOLDER_CERT_NAME) && !is_level(k->cert_name))
         return refuse(
             RC_NOT_AUTHORIZED,
             "The certificate makes no mountpoint: its name is needed, and +, # and / cannot be in it", code,
             why);
+    struct bytes rest = bytes_str(template);
+    for (struct placeholder p; placeholder_next(&rest, PLACEHOLDER_ATTR, &p);)
+        if (!placeholder_value_in_topic(&p, k).n)
+            return refuse(RC_NOT_AUTHORIZED,
+                          "The mountpoint needs an attribute that is missing, or is not one topic level",
+                          code, why);
     return true;
 }
 
@@ -85,12 +93,12 @@ static uint8_t *scratch_get(struct shard *sh)
 struct mount *mount_new(struct shard *sh, const char *template, const struct conn *c, struct bytes client_id,
                         struct bytes username, enum reason *code, const char **why)
 {
-    struct bytes cert_name = conn_extra(c)->identity ? conn_extra(c)->identity->cert_name : bytes_of(NULL, 0);
-    struct expand_names k = {.client_id = client_id, .username = username, .cert_name = &cert_name};
     uint32_t n;
     if (!template || !*template)
         return NULL;
-    if (!names_judge(template, &k, code, why))
+    const struct expand_names k = {.client = conn_values(c, client_id, username),
+                                   .kinds = PLACEHOLDERS_OF_MOUNTPOINT};
+    if (!names_judge(template, &k.client, code, why))
         return NULL;
     if (!topic_expand(bytes_str(template), &k, scratch_get(sh), &n) || n == EXPAND_BYTES_MAX) {
         refuse(RC_CLIENT_ID_NOT_VALID, "The client's names make a mountpoint that is too long", code, why);

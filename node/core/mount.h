@@ -21,6 +21,11 @@ struct mount {
 /* What is wrong with a mountpoint of the configuration; NULL: nothing. */
 const char *mount_judge(const char *template);
 
+#define MOUNT_TENANT_LEVEL "${client_attrs.tenant}/"
+#define MOUNT_OF_TENANTS   "tenants/" MOUNT_TENANT_LEVEL /* of a listener with tenants that sets none */
+/* Returns the fixed levels before the tenant. p is NULL if the mountpoint does not keep tenants apart. */
+struct bytes mount_tenants_root(const char *template);
+
 /* The prefix of this client, from malloc(), or NULL where there is none. When its names make no mountpoint:
  * NULL, and *code and *why say why. */
 struct mount *mount_new(struct shard *sh, const char *template, const struct conn *c, struct bytes client_id,

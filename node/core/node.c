@@ -5,6 +5,7 @@
 #include "proto/base/check.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -120,6 +121,7 @@ static uint32_t home_of(const struct node *n, struct bytes client_id, uint32_t s
     const uint32_t partition = pinned ? partition_of_id(key, n->conf.partitions.count, client_id) : 0;
     if (partition < pinned)
         return partition % shards;
+    client_id = client_id_bare(client_id); /* a connection gets its shard before its tenant is known */
     crypto_shorthash(h, client_id.p, client_id.n, n->conf.home_key);
     return be32_get(h) % shards;
 }

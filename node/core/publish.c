@@ -12,6 +12,7 @@
 #include "node/core/partition/tunnel/state.h"
 #include "node/core/publication.h"
 #include "node/core/publication_route.h"
+#include "node/core/publisher.h"
 #include "node/core/refusals.h"
 #include "node/core/retain/delayed_topic.h"
 #include "node/core/retain/retained.h"
@@ -333,8 +334,8 @@ static inline __attribute__((always_inline)) bool publish_admit(struct conn *c, 
     if (unlikely(p->alias) && !alias_resolve(c, p))
         return false;
     a->is_changed = POINT_IS_ON(sh, topic) && topic_rewrite(c, p);
-    if (unlikely(c->is_mounted))
-        publish_mount(c, &p->m);
+    if (unlikely(c->is_amended))
+        publisher_amend(c, &p->m);
     a->tag = p->m.qos == 2 ? received_id_admit(c->session->rx2, p) : 0;
     if (POINT_IS_ON(sh, publish_in) && !late_is_again(c)) /* else it was told before it waited */
         TELL(sh, publish_in, .conn = c, .publish = p);
@@ -359,7 +360,7 @@ static inline __attribute__((always_inline)) bool publish_take(struct conn *c, c
     TELL(sh, publish_taken, .conn = c, .publish = p);
     struct publication pub;
     publication_of(&pub, c, p, packet);
-    if (unlikely(a->is_changed | c->is_mounted | a->ruling)) {
+    if (unlikely(a->is_changed | c->is_amended | a->ruling)) {
         pub.raw = bytes_of(NULL, 0);
         pub.ruling = (uint8_t)a->ruling;
     }
@@ -446,8 +447,8 @@ bool on_publish_judged(struct conn *c, uint8_t *packet, const struct frame *f)
                         TOPIC_LATER, &p, &fault))
         return conn_fault(c, &fault);
     c->traffic.current[TRAFFIC_IN] += !late_is_again(c);
-    if (c->is_mounted && !a.is_changed)
-        publish_mount(c, &p.m);
+    if (c->is_amended && !a.is_changed)
+        publisher_amend(c, &p.m);
     a.tag = p.m.qos == 2 ? received_id_admit(c->session->rx2, &p) : 0;
     a.match = subs_match(&sh->subs, p.m.topic, &verdict);
     if (!publish_judge(c, &p, a.match, verdict))
@@ -479,8 +480,8 @@ void publish_ahead(struct conn *c, uint8_t *p, size_t n)
             pub.alias)
             return;
         pub.m.topic = session_topic(c->session, pub.m.topic);
-        if (c->is_mounted)
-            publish_mount(c, &pub.m);
+        if (c->is_amended)
+            publisher_amend(c, &pub.m);
         const struct match *match = subs_match(&sh->subs, pub.m.topic, &verdict);
         if (publication_judge(c->settings, &pub.m, publication_topic(c->settings, match, verdict), &why) !=
             RC_SUCCESS)

@@ -132,7 +132,12 @@ struct settings {
     bool is_for_bridges;    /* the internal listener of this node's own bridges */
     struct vet_chain vet;
     enum id_from id_from;
-    const char *mountpoint;   /* of its clients, see mount.h; NULL or "": none */
+    const char *mountpoint;           /* of its clients, see mount.h; NULL or "": none */
+    const char *client_attrs;         /* templates by name, as a list of proto/topic/attrs.h; NULL: none */
+    const char *publisher_properties; /* the same, see publisher.h */
+    const struct settings *listeners; /* the node's: those that new connections get */
+    uint32_t listeners_n;
+    bool has_tenants;         /* client_attrs has the name `tenant` */
     uint32_t packet_size_max; /* bytes after which a packet is refused, fixed header included */
     uint16_t client_id_bytes_max;
     uint16_t topic_levels_max; /* 0: no limit */

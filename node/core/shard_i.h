@@ -22,6 +22,7 @@
 #include "node/kit/wheel.h"
 #include "node/rights/bans.h"
 #include "node/route/subs.h"
+#include "proto/base/buffer.h"
 #include "proto/mqtt/msg.h"
 
 struct exclusive_wait;
@@ -158,7 +159,8 @@ struct shard {
     struct exclusives exclusives;
     struct bytes connecting; /* client id of the CONNECT that may be refused, until it is answered */
     struct mounted_props mounted_props, seen_props;
-    uint8_t *mounted; /* where mount.c puts topics together; NULL: nobody has a mountpoint */
+    struct buffer publisher_props; /* see publisher.h */
+    uint8_t *mounted;              /* where mount.c puts topics together; NULL: nobody has a mountpoint */
     struct delayed delayed;
     struct list congested; /* connections that wait: for a peer's link, or a shard (waves_pace()) */
     struct list paced;     /* struct pace of connections that send too fast */

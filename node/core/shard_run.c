@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/bans_change.h"
+#include "node/core/access/client_attrs.h"
 #include "node/core/access/enhanced.h"
 #include "node/core/session/blobs.h"
 #include "node/core/session/payloads.h"
@@ -136,6 +137,7 @@ void shard_free(struct shard *sh)
     free(sh->mounted);
     free(sh->mounted_props.p);
     free(sh->seen_props.p);
+    buffer_fini(&sh->publisher_props);
     delayed_fini(&sh->delayed);
     for (unsigned i = 0; i <= NODE_SHARDS_MAX; i++)
         if (sh->outbox[i])
@@ -172,7 +174,7 @@ static void conn_on_timer(struct conn *c)
     uint64_t deadline = c->rx_ms + c->keep_alive_ms;
     const struct conn_extra *x = c->extra;
     bool is_unread = late_waits(c) ||
-                     (x && (x->exchange || x->is_edge_full || !list_is_empty(&x->congested_link))) ||
+                     (x && (x->exchange || c->is_edge_full || !list_is_empty(&x->congested_link))) ||
                      (x && x->edge && x->edge->pings); /* the client waits for a leader that does not read */
     if (is_unread && sh->now_ms >= deadline)
         deadline = sh->now_ms + UNREAD_LOOK_MS;
@@ -312,4 +314,6 @@ void shard_settings_set(struct shard *sh, const struct settings *settings)
     if (before->hides_sys != settings->hides_sys || may_have_dead_letters)
         gate_renew(sh);
     TELL(sh, settings, .before = before);
+    if (listeners_attrs_differ(before, settings))
+        reviews_on_attrs(sh);
 }

@@ -28,6 +28,7 @@ enum io_cert_name {
 /* Which parts of a verified certificate name the client: enum io_cert_name. */
 struct io_cert_names {
     uint8_t user, client_id;
+    bool has_organization; /* an identity keeps the O and the OU */
 };
 
 struct io_tls_conf {

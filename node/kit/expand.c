@@ -31,21 +31,10 @@ static void put_name(struct writer *w, struct bytes name)
 /* How many bytes of t a placeholder takes, which is written; 0: none begins here. */
 static uint32_t placeholder(struct writer *w, struct bytes t, const struct expand_names *names)
 {
-    static const char *const client_ids[] = {"${clientid}", "%c"}, *const usernames[] = {"${username}", "%u"};
-    for (unsigned i = 0; i < 2; i++) {
-        if (bytes_starts(t, bytes_str(client_ids[i]))) {
-            put_name(w, names->client_id);
-            return (uint32_t)strlen(client_ids[i]);
-        }
-        if (bytes_starts(t, bytes_str(usernames[i]))) {
-            put_name(w, names->username);
-            return (uint32_t)strlen(usernames[i]);
-        }
-    }
-    static const char cert_name[] = "${cert_common_name}";
-    if (names->cert_name && bytes_starts(t, bytes_str(cert_name))) {
-        put_name(w, *names->cert_name);
-        return sizeof cert_name - 1;
+    struct placeholder p;
+    if (placeholder_parse(t, names->kinds, &p)) {
+        put_name(w, placeholder_value_in_topic(&p, &names->client));
+        return p.text.n;
     }
     if (names->groups && t.n > 1 && t.p[0] == '$' && t.p[1] >= '1' && t.p[1] <= '9') {
         put(w, names->groups[t.p[1] - '0']);
@@ -70,16 +59,18 @@ bool topic_expand(struct bytes template, const struct expand_names *names, uint8
     return w.is_good;
 }
 
-const char *topic_template_judge(struct bytes t, uint32_t groups_n)
+const char *topic_template_judge(struct bytes t, unsigned kinds, uint32_t groups_n)
 {
     if (placeholder_near_in(t))
         return PLACEHOLDER_NEAR;
+    if (template_has_unknown(t, kinds))
+        return kinds & PLACEHOLDER_ATTR
+                   ? "has a placeholder that is not known: there are ${clientid}, ${username} and "
+                     "${client_attrs.NAME}"
+                   : "has a placeholder that is not known: there are ${clientid} and ${username}";
     for (; t.n > 1; t = bytes_of(t.p + 1, t.n - 1)) {
         if (t.p[0] != '$')
             continue;
-        if (t.p[1] == '{' && !bytes_starts(t, bytes_str("${clientid}")) &&
-            !bytes_starts(t, bytes_str("${username}")))
-            return "has a placeholder that is not known: there are ${clientid} and ${username}";
         if (t.p[1] >= '1' && t.p[1] <= '9' && groups_n != EXPAND_NO_GROUPS && t.p[1] - '0' > (int)groups_n)
             return "has a number behind $ for which the expression has no part in parentheses";
     }

@@ -10,7 +10,8 @@
  *     WHO     all | anonymous | user NAME | client ID | address ADDRESS[/BITS] | cert NAME |
  *             user_re EXPRESSION | client_re EXPRESSION (node/kit/pattern.h)
  *     LISTENER  by which the client came, as tcp:default; without one: any
- *     FILTER  a topic filter; ${clientid}, ${username} and ${cert_common_name} stand for what the client has.
+ *     FILTER  a topic filter; ${clientid}, ${username}, ${cert_common_name} and ${client_attrs.NAME} stand
+ *             for what the client has.
  *             Without one: every topic, also those that begin with $. eq: the text as it stands.
  *
  * The conditions qos and retain narrow a rule to the packets that have these values; retain says nothing
@@ -86,9 +87,10 @@ struct acl_rule {
 
 /* What rules look at. p NULL: there is none. */
 struct acl_client {
-    struct bytes client_id;
+    struct bytes client_id; /* rules see it without its tenant */
     struct bytes username;
     struct bytes cert_name;
+    struct bytes attrs;     /* see proto/topic/attrs.h */
     struct bytes listener;  /* n 0: not known */
     const uint8_t *address; /* ACL_ADDRESS_N bytes; NULL: not known */
     /* The client is away, and only its names are known. What denies an address or a certificate fits, what

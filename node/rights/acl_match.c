@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/rights/acl_i.h"
+#include "proto/topic/placeholders.h"
 #include "proto/topic/topic.h"
 
 /* A rule's filter against a topic or a filter, level by level. */
@@ -8,31 +9,17 @@ enum { PATH_BYTES_MAX = 4096 }; /* a longer client id makes no topic here */
 
 enum fit { FIT_NO, FIT_YES, FIT_UNUSABLE /* a value that cannot stand there */ };
 
-static const struct {
-    const char *word;
-    size_t at;
-} values[] = {
-    {"${clientid}", offsetof(struct acl_client, client_id)},
-    {"%c", offsetof(struct acl_client, client_id)},
-    {"${username}", offsetof(struct acl_client, username)},
-    {"%u", offsetof(struct acl_client, username)},
-    {"${cert_common_name}", offsetof(struct acl_client, cert_name)},
-    {"${clientid:path}", offsetof(struct acl_client, client_id)},
-    {"${username:path}", offsetof(struct acl_client, username)},
-};
-
 /* The value of the placeholder that p begins with; takes it from p. */
 static bool value_take(struct bytes *p, const struct acl_client *c, struct bytes *value)
 {
-    for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
-        struct bytes word = bytes_str(values[i].word);
-        if (!bytes_starts(*p, word))
-            continue;
-        memcpy(value, (const char *)c + values[i].at, sizeof *value);
-        *p = bytes_of(p->p + word.n, p->n - word.n);
-        return true;
-    }
-    return false;
+    struct placeholder found;
+    if (!placeholder_parse(*p, PLACEHOLDERS_OF_ACL, &found))
+        return false;
+    const struct client_values values = {
+        .client_id = c->client_id, .username = c->username, .cert_name = c->cert_name, .attrs = c->attrs};
+    *value = placeholder_value_in_topic(&found, &values);
+    *p = bytes_of(p->p + found.text.n, p->n - found.text.n);
+    return true;
 }
 
 static bool is_usable(struct bytes v, bool is_first)

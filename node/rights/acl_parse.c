@@ -7,6 +7,7 @@
 #include "proto/base/padding.h"
 #include "proto/base/placeholder.h"
 #include "proto/base/textfile.h"
+#include "proto/topic/placeholders.h"
 #include "proto/topic/topic.h"
 #include "proto/topic/utf8.h"
 
@@ -207,26 +208,21 @@ static bool action_parse(struct parser *p, struct acl_rule *r, struct bytes word
     return true;
 }
 
-static bool is_placeholder(struct bytes f)
-{
-    static const char *const known[] = {"${clientid}", "${username}",      "${cert_common_name}", "%c",
-                                        "%u",          "${clientid:path}", "${username:path}",    NULL};
-    return starts_with_one(f, known);
-}
-
-/* What looks like one and is none would be a text that no topic has, and the rule would never apply. */
+/* What looks like a placeholder and is none would be a text that no topic has, and the rule would never
+ * apply. */
 static bool placeholders_check(struct parser *p, struct acl_rule *r)
 {
     struct bytes f = r->filter;
     while (f.n) {
         uint32_t n = 1;
-        if (is_placeholder(f)) {
+        struct placeholder found;
+        if (placeholder_parse(f, PLACEHOLDERS_OF_ACL, &found)) {
             r->has_placeholder = 1;
-            r->has_path |= bytes_starts(f, bytes_str("${clientid:path}")) ||
-                           bytes_starts(f, bytes_str("${username:path}"));
-            n = f.p[0] == '%' ? 2 : (uint32_t)((const uint8_t *)memchr(f.p, '}', f.n) - f.p) + 1;
+            r->has_path |= found.is_path;
+            n = found.text.n;
         } else if (bytes_starts(f, bytes_str("${")) || placeholder_is_near(f)) {
-            return fail(p, f, "there are ${clientid}, ${username} and ${cert_common_name}");
+            return fail(p, f,
+                        "there are ${clientid}, ${username}, ${cert_common_name} and ${client_attrs.NAME}");
         }
         f = bytes_of(f.p + n, f.n - n);
     }
@@ -238,8 +234,9 @@ static uint32_t prefix_of(const struct acl_rule *r)
 {
     uint32_t n = 0;
     struct bytes f = r->filter;
+    struct placeholder found;
     while (!r->is_eq && n < f.n && f.p[n] != '+' && f.p[n] != '#' &&
-           !is_placeholder(bytes_of(f.p + n, f.n - n)))
+           !placeholder_parse(bytes_of(f.p + n, f.n - n), PLACEHOLDERS_OF_ACL, &found))
         n++;
     if (r->is_eq || n == f.n)
         return f.n;

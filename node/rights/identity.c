@@ -33,11 +33,14 @@ struct identity *identity_new(struct bytes cert_name, struct bytes user, bool is
     return i;
 }
 
-struct identity *identity_copy(const struct identity *i, struct bytes certificate)
+static struct identity *copy_with(const struct identity *i, struct bytes certificate,
+                                  struct bytes organization, struct bytes unit)
 {
-    struct identity *copy =
-        mem_zalloc(sizeof *copy + i->cert_name.n + i->user.n + i->client_id.n + certificate.n);
+    struct identity *copy = mem_zalloc(sizeof *copy + i->cert_name.n + i->user.n + i->client_id.n +
+                                       certificate.n + organization.n + unit.n);
     uint8_t *at = copy->text;
+    copy->organization_n = (uint16_t)keep(&at, organization).n;
+    copy->unit_n = (uint16_t)keep(&at, unit).n;
     copy->cert_name = keep(&at, i->cert_name);
     copy->user = keep(&at, i->user);
     copy->client_id = keep(&at, i->client_id);
@@ -45,4 +48,15 @@ struct identity *identity_copy(const struct identity *i, struct bytes certificat
     if (certificate.n)
         copy->certificate = bytes_keep(&at, certificate);
     return copy;
+}
+
+struct identity *identity_copy(const struct identity *i, struct bytes certificate)
+{
+    return copy_with(i, certificate, identity_organization(i), identity_unit(i));
+}
+
+struct identity *identity_with_organization(const struct identity *i, struct bytes organization,
+                                            struct bytes unit)
+{
+    return copy_with(i, i->certificate, organization, unit);
 }

@@ -35,6 +35,8 @@ static void identity_message(Covey__Record__Identity *m, const struct record_ide
     m->edge = r->edge;
     m->credential = r->credential;
     m->login_name = data_of(r->login_name);
+    m->attrs = data_of(r->attrs);
+    m->attrs_digest = r->attrs_digest;
     m->is_user_deleted = r->is_user_deleted;
 }
 
@@ -53,6 +55,8 @@ static struct record_identity identity_from(const Covey__Record__Identity *m)
                                     .edge = m->edge,
                                     .credential = m->credential,
                                     .login_name = bytes_from(m->login_name),
+                                    .attrs = bytes_from(m->attrs),
+                                    .attrs_digest = m->attrs_digest,
                                     .is_user_deleted = m->is_user_deleted};
 }
 

@@ -20,7 +20,8 @@ enum owner_proof {
 struct record_identity {
     bool is_known;
     bool is_superuser, has_acl, is_acl_whole, is_user_deleted;
-    struct bytes address, cert_name, listener, acl, login_name;
+    struct bytes address, cert_name, listener, acl, login_name, attrs;
+    uint32_t attrs_digest;
     uint64_t edge, credential;
 };
 

@@ -33,6 +33,8 @@ static const struct copied_key {
     {"authentication.disconnect_on_password_change", NULL},
     {"mqtt.allow_anonymous", NULL},
     {"mqtt.use_username_as_clientid", NULL},
+    {"mqtt.client_attrs", NULL},
+    {"mqtt.publisher_properties", NULL},
 };
 
 bool access_copy_wants(const struct admin_env *env, const char *key)

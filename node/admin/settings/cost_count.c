@@ -36,7 +36,7 @@ void cost_add(json_t *counts, enum cost_kind kind, struct bytes name, uint64_t n
 
 struct listener_cost {
     const char *id;
-    bool is_removed;
+    bool disconnects;
     uint32_t lost_logins, refused_classes;
     const json_t *limits;
     uint64_t capacity, disconnected, refused, others;
@@ -85,7 +85,7 @@ static void on_client(void *arg, const struct conn *c)
     for (struct listener_cost *l = census->listeners; l < census->listeners + census->listeners_n; l++) {
         if (strcmp(l->id, c->settings->listener) != 0)
             continue;
-        if (l->is_removed || client_loses_source(census, c))
+        if (l->disconnects || client_loses_source(census, c))
             l->disconnected++;
         else if (l->lost_logins & client_logins(c) || l->refused_classes & client_classes(c) ||
                  (l->capacity && l->others == l->capacity))
@@ -113,12 +113,12 @@ static void clients_count(const struct admin_env *env, const json_t *losses, jso
         census.lost_sources[census.lost_sources_n++] = credential_origin_of(name) & CREDENTIAL_ORIGIN_MASK;
     json_object_foreach (listeners, name, loss) {
         const struct listener_cost l = {.id = name,
-                                        .is_removed = json_bool(loss, "is_removed", false),
+                                        .disconnects = json_bool(loss, "disconnects", false),
                                         .lost_logins = (uint32_t)json_int(loss, "logins", 0),
                                         .refused_classes = (uint32_t)json_int(loss, "refuses", 0),
                                         .limits = json_object_get(loss, "limits"),
                                         .capacity = (uint64_t)json_int(loss, "capacity", 0)};
-        if (l.is_removed || l.lost_logins || l.capacity || l.refused_classes || json_array_size(l.limits) ||
+        if (l.disconnects || l.lost_logins || l.capacity || l.refused_classes || json_array_size(l.limits) ||
             census.lost_sources_n)
             census.listeners[census.listeners_n++] = l;
     }

@@ -5,7 +5,7 @@
 /* Counts what other cluster settings would cost on this node. admin_conf.settings_losses says what would end,
  * or returns NULL if the node's configuration has an error:
  *
- *     {"listeners": {ID: {"is_removed", "closes", "logins": the lost bits of admin_conf.login_methods,
+ *     {"listeners": {ID: {"disconnects", "closes", "logins": lost bits of admin_conf.login_methods,
  *                         "refuses": bits of enum client_class, "limits": [each key that gets stricter],
  *                         "capacity": max_connections if it falls, else 0}},
  *      "discarding_bridges": {NAME: true}, "expiring_groups": {NAME: true}, "orphans_expire_sooner",

@@ -72,10 +72,17 @@ struct config_node {
     bool core_dumps;
 };
 
+/* A key that maps names to templates. */
+struct config_templates {
+    const char *text; /* the key's value */
+    const char *list; /* in force, sorted by name, see proto/topic/attrs.h; NULL: there are none */
+};
+
 struct config_mqtt {
     uint64_t max_packet_size;
     uint64_t max_clientid_len;
     bool use_username_as_clientid;
+    struct config_templates client_attrs, publisher_properties;
     uint64_t max_topic_levels;
     uint64_t max_qos_allowed;
     uint64_t max_topic_alias;          /* that a client may use; 0: none */
@@ -359,6 +366,9 @@ struct config_listener {
     const char *password_file;         /* "": the node's */
     struct vet_chain vet;
     bool use_username_as_clientid;
+    struct config_templates client_attrs, publisher_properties;
+    bool has_tenants;
+    const char *mountpoint_in_force; /* `mountpoint`, or the default of tenants */
     bool nodelay;
     struct config_list access_rules;
     bool proxy_protocol;

@@ -59,6 +59,10 @@ void config_records_check(struct config_build *b);
 void config_hooks_resolve(struct config_build *b);
 void config_hooks_check(struct config_build *b);
 
+/* The part of steps 4 and 5 for client_attrs and publisher_properties, and the mountpoints that use them. */
+void config_attrs_resolve(struct config_build *b);
+void config_attrs_check(struct config_build *b);
+
 /* The part of step 5 for single sign-on. */
 void config_sso_check(struct config_build *b);
 

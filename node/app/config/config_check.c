@@ -258,6 +258,7 @@ void config_check(struct config_build *b)
         path_is_file_check(b, config_build_item(b, "authentication.password_file"), users->v[i]);
     jwt_files_check(b);
     config_hooks_check(b);
+    config_attrs_check(b);
     node_check(b);
     paths_check(b);
     config_build_file_check(b, config_build_item(b, "authorization.file"));

@@ -52,6 +52,7 @@ static const char *const piggybacks[] = {"multiple", "single", NULL};
 #define RULES    CONFIG_F_RULES
 #define SECRET   CONFIG_F_SECRET
 #define TREE     CONFIG_F_TREE
+#define MAP      (CONFIG_F_TREE | CONFIG_F_TEMPLATES)
 #define PATHS    CONFIG_F_PATHS
 #define PEM      CONFIG_F_PEM
 

@@ -35,14 +35,15 @@ enum config_flag {
     CONFIG_F_AUTO = 1u << 4,     /* "auto" is allowed: worked out from other values */
     CONFIG_F_SECONDS = 1u << 5,  /* a duration's plain number is seconds; otherwise milliseconds */
     CONFIG_F_MICROS = 1u << 6,
-    CONFIG_F_REQUIRED = 1u << 7, /* of a listener that is not named default: there is no default */
-    CONFIG_F_URL_PATH = 1u << 8, /* a string that starts with "/" */
-    CONFIG_F_BYTES = 1u << 9,    /* a rate of bytes: "1MB/s" */
-    CONFIG_F_TREE = 1u << 10,    /* a string that is JSON: in the file as maps and lists */
-    CONFIG_F_RULES = 1u << 11,   /* texts parted by semicolons: taken as a list and a line each, too */
-    CONFIG_F_SECRET = 1u << 12,  /* may hold a secret: reports and the API do not show it */
-    CONFIG_F_PATHS = 1u << 13,   /* a list of files: one alone is written as it is */
-    CONFIG_F_PEM = 1u << 14,     /* a string of several lines, which reports do not quote */
+    CONFIG_F_REQUIRED = 1u << 7,   /* of a listener that is not named default: there is no default */
+    CONFIG_F_URL_PATH = 1u << 8,   /* a string that starts with "/" */
+    CONFIG_F_BYTES = 1u << 9,      /* a rate of bytes: "1MB/s" */
+    CONFIG_F_TREE = 1u << 10,      /* a string that is JSON: in the file as maps and lists */
+    CONFIG_F_RULES = 1u << 11,     /* texts parted by semicolons: taken as a list and a line each, too */
+    CONFIG_F_SECRET = 1u << 12,    /* may hold a secret: reports and the API do not show it */
+    CONFIG_F_PATHS = 1u << 13,     /* a list of files: one alone is written as it is */
+    CONFIG_F_PEM = 1u << 14,       /* a string of several lines, which reports do not quote */
+    CONFIG_F_TEMPLATES = 1u << 15, /* with CONFIG_F_TREE: a struct config_templates */
 };
 
 struct config_key {

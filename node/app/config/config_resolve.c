@@ -264,6 +264,7 @@ void config_resolve(struct config_build *b)
     overload_resolve(b);
     backup_resolve(b);
     config_hooks_resolve(b);
+    config_attrs_resolve(b);
     user_sources_resolve(b->conf);
     b->conf->http.bind_text = config_addr_text(&b->conf->http.bind, b->conf->arena);
     b->conf->https.bind_text = config_addr_text(&b->conf->https.bind, b->conf->arena);

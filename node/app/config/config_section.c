@@ -138,7 +138,9 @@ static void field_apply(struct config_build *b, const char *section, const char 
         config_build_unknown(b, CONFIG_FROM_CLUSTER, SETTING_ORIGIN, path);
         return;
     }
-    const char *text = field_text(value, b->report->arena);
+    const char *text = key->flags & CONFIG_F_TEMPLATES && json_is_object(value)
+                           ? config_arena_take(b->report->arena, json_dumps(value, JSON_COMPACT))
+                           : field_text(value, b->report->arena);
     if (key->type == CONFIG_PATH)
         section_fail(b, path, NAMES_FILES);
     else if (!text)

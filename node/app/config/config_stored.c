@@ -25,7 +25,8 @@ const char *config_key_read_only(const struct config_key *key)
         return "has its own commands and pages";
     if (strcmp(key->path, "bridges") == 0 || strcmp(key->path, "user_sources") == 0)
         return "has a cluster setting for each member, such as bridges.NAME";
-    if (key->flags & CONFIG_F_TREE && strcmp(key->path, "shared_groups") != 0)
+    if (key->flags & CONFIG_F_TREE && !(key->flags & CONFIG_F_TEMPLATES) &&
+        strcmp(key->path, "shared_groups") != 0)
         return "may load code or name files: set it in the configuration file";
     for (enum device_switch s = 0; s < SWITCHES; s++)
         if (strcmp(key->path, switch_key(s)) == 0)
@@ -188,7 +189,8 @@ static void access_close(struct config *conf, const char *path)
     const bool denies = key_begins(path, "authorization.") || key_begins(path, "user_sources.") ||
                         strcmp(path, SETTING_FILE) == 0;
     const bool refuses =
-        denies || key_begins(path, "authentication.") || strcmp(path, "mqtt.allow_anonymous") == 0;
+        denies || key_begins(path, "authentication.") || strcmp(path, "mqtt.allow_anonymous") == 0 ||
+        strcmp(path, "mqtt.client_attrs") == 0 || strcmp(path, "mqtt.publisher_properties") == 0;
     for (struct config_listener *l = conf->listeners; l < conf->listeners + conf->listeners_n; l++) {
         if (!refuses && !is_of_listener(path, l, conf->arena))
             continue;

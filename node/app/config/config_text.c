@@ -101,6 +101,8 @@ static const char *kind_text(const struct config_key *key, struct config_arena *
     case CONFIG_RATE:
         return config_arena_printf(arena, "a rate from %s to %s", from, to);
     case CONFIG_STRING:
+        if (key->flags & CONFIG_F_TEMPLATES)
+            return "a map of at most 8 names and their values";
         if (key->flags & CONFIG_F_TREE)
             return "maps and lists, or the same as JSON in one line";
         if (key->flags & CONFIG_F_PEM)

@@ -300,9 +300,11 @@ static void tree_read(struct reader *r)
 {
     const char *place = here(r);
     char *text = tree_text(r);
-    config_build_item(r->b, r->path)->lines = r->lines;
     if (!r->is_over)
         config_build_set(r->b, CONFIG_FROM_FILE, place, r->path, text);
+    struct config_item *item = config_build_item(r->b, r->path); /* a listener's may not exist */
+    if (item)
+        item->lines = r->lines;
     free(text);
 }
 

@@ -4,6 +4,7 @@
 #include "node/app/config/config_load.h"
 #include "node/watch/client_events.h"
 #include "proto/base/mem.h"
+#include "proto/topic/placeholders.h"
 
 #include <string.h>
 
@@ -165,7 +166,10 @@ struct settings settings_of_listener(const struct config *conf, const struct con
     s.id_from = l->ssl.peer_cert_as_clientid != CERT_NAME_DISABLED ? ID_FROM_CERTIFICATE
                 : l->use_username_as_clientid                      ? ID_FROM_USERNAME
                                                                    : ID_FROM_CLIENT;
-    s.mountpoint = l->mountpoint;
+    s.mountpoint = l->mountpoint_in_force;
+    s.client_attrs = l->client_attrs.list;
+    s.publisher_properties = l->publisher_properties.list;
+    s.has_tenants = l->has_tenants;
     s.packet_size_max = clamp32(l->max_packet_size);
     s.messages_rate_max = limit64(l->messages_rate);
     s.bytes_rate_max = limit64(l->bytes_rate);
@@ -264,7 +268,10 @@ void listener_conf_of(struct io_listener_conf *out, const struct config_listener
                 .pskfile = l->ssl.psk_file,
                 .has_psk_plugins = l->ssl.has_psk_plugins,
                 .names = {.user = (uint8_t)cert_name_of(l->ssl.peer_cert_as_username),
-                          .client_id = (uint8_t)cert_name_of(l->ssl.peer_cert_as_clientid)},
+                          .client_id = (uint8_t)cert_name_of(l->ssl.peer_cert_as_clientid),
+                          .has_organization =
+                              template_has(bytes_str(l->client_attrs.list),
+                                           PLACEHOLDER_CERT_ORGANIZATION | PLACEHOLDER_CERT_UNIT)},
                 .versions = (l->ssl.versions & CONFIG_TLSV1_2 ? IO_TLS_1_2 : 0u) |
                             (l->ssl.versions & CONFIG_TLSV1_3 ? IO_TLS_1_3 : 0u),
                 .ciphers = held->ciphers,

@@ -34,6 +34,13 @@
     LKEY(k "use_username_as_clientid", BOOL, RELOAD | AUTO, use_username_as_clientid, "auto", 0, 0, NULL,    \
         "replace each client id by the user name; auto is mqtt.use_username_as_clientid",                    \
         "Set it to false for a listener of back ends, which share a user.", "false"),                        \
+    LKEY(k "client_attrs", STRING, RELOAD | MAP | AUTO, client_attrs.text, "auto", 0, 4096, NULL,            \
+        "attributes that a login gives to the listener's clients; auto is mqtt.client_attrs",                \
+        "Set it to {} for a listener of back ends that see all tenants.", "{site: \"${jwt.site}\"}"),        \
+    LKEY(k "publisher_properties", STRING, RELOAD | MAP | AUTO, publisher_properties.text, "auto", 0, 4096, NULL, \
+        "user properties that Covey sets in the messages of the listener's clients; auto is mqtt.publisher_properties", \
+        "Set it only for clients that you trust, since they can send any property that it does not name.",   \
+        "{from: \"${username}\"}"),                                                                          \
     LKEY(k "authentication", LIST, RELOAD, authentication, "[auto]", 0, 8, NULL,                             \
         "methods that check the listener's clients, in their order: certificate, psk, jwt, password_file, built_in_database, user_sources, http, plugins; auto: all that are configured", \
         "Set it when the clients of this listener prove who they are in another way than the others.",       \

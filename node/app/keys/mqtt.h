@@ -20,6 +20,14 @@
     KEY("mqtt.use_username_as_clientid", BOOL, RELOAD, mqtt.use_username_as_clientid, "false", 0, 0, NULL,   \
         "replace each client id by the user name, and refuse clients without one",                           \
         "Switch it on when each user has one device, and the ACL relies on the client id.", "true"),         \
+    KEY("mqtt.client_attrs", STRING, RELOAD | MAP, mqtt.client_attrs.text, "", 0, 4096, NULL,                \
+        "attributes that a login gives to each client, from ${username}, ${username_domain}, ${jwt.CLAIM}, ${login.NAME}, ${cert_common_name}, ${cert_organization} or ${cert_unit}; the attribute tenant gives each tenant its own topics and client ids; empty: none", \
+        "Set it to use ${client_attrs.NAME} in ACLs and mountpoints. A change disconnects the clients.",     \
+        "{site: \"${jwt.site}\"}"),                                                                          \
+    KEY("mqtt.publisher_properties", STRING, RELOAD | MAP, mqtt.publisher_properties.text, "", 0, 4096, NULL, \
+        "user properties that Covey sets in each message and will, in place of the client's own of these names, from ${username}, ${clientid}, ${peerhost}, ${cert_common_name} and ${client_attrs.NAME}; empty: none", \
+        "Set it when subscribers must know who has published a message. A change disconnects the clients.",  \
+        "{from: \"${username}\"}"),                                                                          \
     KEY("mqtt.max_topic_levels", INT, RELOAD, mqtt.max_topic_levels, "128", 1, 65535, NULL,                  \
         "most levels of a topic or a topic filter; a/b/c has three",                                         \
         "Lower it to refuse topics that cannot be yours.", "10"),                                            \

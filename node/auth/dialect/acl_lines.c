@@ -5,6 +5,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/placeholder.h"
 #include "proto/base/textfile.h"
+#include "proto/topic/placeholders.h"
 #include "proto/topic/topic.h"
 #include "proto/topic/utf8.h"
 
@@ -98,11 +99,10 @@ void row_reject(struct lookup *l, const struct acl_entry *e, const char *fmt, ..
 /* Returns the length of the placeholder of EMQX 5 with which the text begins, or 0. */
 static uint32_t dollar_placeholder_n(struct bytes text)
 {
-    static const char *const names[] = {"${username}", "${clientid}", "${cert_common_name}"};
-    for (size_t i = 0; i < array_len(names); i++)
-        if (bytes_starts(text, bytes_str(names[i])))
-            return (uint32_t)strlen(names[i]);
-    return 0;
+    struct placeholder p;
+    return placeholder_parse(text, PLACEHOLDERS_OF_ACL & ~(PLACEHOLDERS_SHORT | PLACEHOLDERS_PATH), &p)
+               ? p.text.n
+               : 0;
 }
 
 static uint32_t percent_placeholder_n(struct bytes text)

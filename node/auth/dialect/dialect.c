@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/auth/dialect/dialect_i.h"
 
+#include "node/auth/attr_templates.h"
 #include "node/auth/users.h"
 #include "proto/base/mem.h"
 
@@ -23,6 +24,7 @@ enum lookup_result lookup_run(struct lookup *l, struct query *q, struct rows *ou
 {
     const bool is_sql = l->dialect->type == DATABASE_PGSQL || l->dialect->type == DATABASE_MYSQL;
     const bool is_void = q->missing && (!is_sql || (q->missing == q->used && strcmp(q->purpose, "acl") != 0));
+    l->has_used_name |= (q->used & 1u << LOGIN_USERNAME) != 0;
     *out = (struct rows){0};
     const enum lookup_result result = is_void ? LOOKUP_OK : l->fetch(l, q, out);
     query_fini(q);
@@ -75,6 +77,7 @@ void user_rows_check(struct lookup *l, const struct rows *rows, uint32_t column)
 
 enum lookup_result user_name_set(struct lookup *l, struct source_user *u, struct bytes name)
 {
+    u->is_name_checked = name.p != NULL;
     if (!name.p || bytes_eq(name, l->login.v[LOGIN_USERNAME]))
         return LOOKUP_OK;
     if (user_name_judge(name))
@@ -126,9 +129,21 @@ enum lookup_result user_name_read(struct lookup *l, struct source_user *u, const
     return is_own ? user_name_set(l, u, name) : LOOKUP_OK;
 }
 
+static struct bytes column_find(const void *rows, const char *name)
+{
+    return rows_named(rows, 0, name);
+}
+
+void user_values_read(const struct lookup *l, struct source_user *u, const struct rows *rows)
+{
+    u->login_values =
+        login_values_collect(l->login.v[LOGIN_ATTR_TEMPLATES], PLACEHOLDER_LOGIN, column_find, rows);
+}
+
 void source_user_fini(struct source_user *u)
 {
     free(u->name);
+    free(u->login_values);
     free(u->revision);
     stored_hash_free(u->hash);
     *u = (struct source_user){0};
@@ -160,9 +175,12 @@ static enum lookup_result answer_report(struct lookup *l, enum lookup_result res
 enum lookup_result dialect_user(struct lookup *l, struct source_user *out)
 {
     *out = (struct source_user){0};
-    if (l->dialect->type == DATABASE_LDAP)
-        return answer_report(l, directory_user(l, out));
-    return answer_report(l, l->dialect->kind == DIALECT_GO_AUTH ? go_auth_user(l, out) : emqx_user(l, out));
+    l->has_used_name = false;
+    const enum lookup_result result = l->dialect->type == DATABASE_LDAP     ? directory_user(l, out)
+                                      : l->dialect->kind == DIALECT_GO_AUTH ? go_auth_user(l, out)
+                                                                            : emqx_user(l, out);
+    out->is_name_checked |= l->has_used_name;
+    return answer_report(l, result);
 }
 
 static enum lookup_result superuser_ask(struct lookup *l, bool *is_superuser)

@@ -54,6 +54,7 @@ struct lookup {
     void (*on_unusable)(struct lookup *l, bool is_left_out, const char *why);
     char
         why[LOOKUP_WHY_N]; /* for operators, after any result but LOOKUP_OK; never has a password or a hash */
+    bool has_used_name;    /* internal to dialect_user() */
     bool has_bad_row;      /* internal to dialect_acl() */
 };
 
@@ -64,6 +65,8 @@ struct source_user {
      * With a bind, it also changes when the entry is made anew, and is NULL if the server gives nothing of
      * the kind. Owned. */
     char *revision;
+    char *login_values;   /* see node/auth/attr_templates.h; owned, may be NULL */
+    bool is_name_checked; /* the query has used the client's name, or the database has given one */
     bool is_superuser;
     bool has_unusable_hash; /* with LOOKUP_REFUSED: it is not of the kind that is configured */
     bool is_verified;       /* a bind has accepted the password */

@@ -24,6 +24,8 @@ enum lookup_result go_auth_user(struct lookup *l, struct source_user *out)
         result = user_hash_set(l, out, hash, stored_hash_of_go_auth(hash, d->is_salt_text));
     if (result == LOOKUP_OK)
         result = user_name_read(l, out, &rows);
+    if (result == LOOKUP_OK)
+        user_values_read(l, out, &rows);
     rows_fini(&rows);
     return result;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/auth/dialect/dialect_i.h"
 
+#include "node/auth/attr_templates.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -26,6 +27,10 @@ static enum lookup_result search(struct lookup *l, const char *purpose, const ch
     for (; *attributes; attributes++)
         if (**attributes)
             query_add(&q, bytes_str(*attributes));
+    struct bytes templates =
+        strcmp(purpose, "user") == 0 ? l->login.v[LOGIN_ATTR_TEMPLATES] : bytes_of(NULL, 0);
+    for (struct placeholder p; placeholder_next(&templates, PLACEHOLDER_LOGIN, &p);)
+        query_add(&q, p.name);
     if (!fault)
         return lookup_run(l, &q, out);
     *out = (struct rows){0};
@@ -239,6 +244,14 @@ static enum lookup_result password_bind(struct lookup *l, struct bytes dn, struc
     return result;
 }
 
+/* The values of an attribute have no order, so one with several counts as missing. */
+static struct bytes only_value_find(const void *rows, const char *attribute)
+{
+    uint32_t row = 0;
+    const struct bytes value = value_next(rows, &row, attribute);
+    return value.p && !value_next(rows, &row, attribute).p ? value : bytes_of(NULL, 0);
+}
+
 static enum lookup_result user_of_entry(struct lookup *l, const struct rows *rows, const char *const *others,
                                         struct source_user *out)
 {
@@ -253,6 +266,8 @@ static enum lookup_result user_of_entry(struct lookup *l, const struct rows *row
     const enum lookup_result result = entry_name_read(l, rows, others, out);
     if (result != LOOKUP_OK)
         return result;
+    out->login_values =
+        login_values_collect(l->login.v[LOGIN_ATTR_TEMPLATES], PLACEHOLDER_LOGIN, only_value_find, rows);
     if (d->ldap.binds) {
         out->revision = revision_make(rows);
         return password_bind(l, rows_cell(rows, 0, DN), out);

@@ -3,6 +3,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "proto/topic/placeholders.h"
 
 #include <arpa/inet.h>
 #include <sodium.h>
@@ -69,29 +70,45 @@ static bool word_end(struct filler *f)
     return is_added;
 }
 
+/* What a placeholder stands for. */
+struct parameter {
+    enum login_value value;
+    struct bytes attr; /* the name, with LOGIN_ATTRS */
+};
+
 /* Notes that the next word of the query has this value in it. */
-static struct bytes value_use(struct filler *f, enum login_value value)
+static struct bytes value_use(struct filler *f, struct parameter p)
 {
-    f->q->used |= 1u << value;
-    f->q->missing |= f->login->v[value].p ? 0 : 1u << value;
-    if (value == LOGIN_PASSWORD && f->q->n < QUERY_WORDS_MAX)
+    const struct bytes value =
+        p.value == LOGIN_ATTRS ? attrs_find(f->login->v[LOGIN_ATTRS], p.attr) : f->login->v[p.value];
+    f->q->used |= 1u << p.value;
+    f->q->missing |= value.p ? 0 : 1u << p.value;
+    if (p.value == LOGIN_PASSWORD && f->q->n < QUERY_WORDS_MAX)
         f->q->secrets |= 1u << f->q->n;
-    return f->login->v[value];
+    return value;
 }
 
 /* Returns the length of the placeholder at the start of `text`, or 0 if there is none. */
-static size_t placeholder_at(enum dialect_kind kind, const char *text, enum login_value *value)
+static size_t placeholder_at(enum dialect_kind kind, const char *text, struct parameter *out)
 {
+    static const unsigned common[LOGIN_VALUES] = {PLACEHOLDER_USERNAME, PLACEHOLDER_CLIENT_ID,
+                                                  PLACEHOLDER_PEERHOST,
+                                                  PLACEHOLDER_CERT_NAME, [LOGIN_ATTRS] = PLACEHOLDER_ATTR};
     static const char *const names[][LOGIN_VALUES] = {
-        [DIALECT_EMQX5] = {"${username}", "${clientid}", "${peerhost}", "${cert_common_name}",
-                           "${cert_subject}", "${password}"},
+        [DIALECT_EMQX5] = {[LOGIN_CERT_SUBJECT] = "${cert_subject}", [LOGIN_PASSWORD] = "${password}"},
         [DIALECT_EMQX4] = {"%u", "%c", "%a", "%C", "%d"},
         [DIALECT_GO_AUTH] = {"%s"},
     };
-    for (*value = 0; *value < LOGIN_VALUES; ++*value) {
-        const char *name = names[kind][*value];
+    for (enum login_value value = 0; value < LOGIN_VALUES; value++) {
+        const char *name = names[kind][value];
+        struct placeholder p;
+        *out = (struct parameter){.value = value};
         if (name && strncmp(text, name, strlen(name)) == 0)
             return strlen(name);
+        if (kind == DIALECT_EMQX5 && *text == '$' && placeholder_parse(bytes_str(text), common[value], &p)) {
+            out->attr = p.name;
+            return p.text.n;
+        }
     }
     return 0;
 }
@@ -103,14 +120,14 @@ static const char *unknown_at(enum dialect_kind kind, const char *text)
         return NULL;
     return kind == DIALECT_EMQX5
                ? "has an unknown placeholder; there are ${username}, ${clientid}, ${peerhost}, "
-                 "${cert_common_name} and ${password}"
+                 "${cert_common_name}, ${password} and ${client_attrs.NAME}"
                : "has a placeholder of the dialect emqx5";
 }
 
 /* ---- SQL ------------------------------------------------------------------------------------------ */
 
 /* EMQX 4 has its placeholders in single quotes. EMQX 5 drops double quotes around one. */
-static size_t sql_placeholder_at(enum dialect_kind kind, const char *text, enum login_value *value)
+static size_t sql_placeholder_at(enum dialect_kind kind, const char *text, struct parameter *value)
 {
     const bool is_quoted = *text == '\'' || (*text == '"' && kind == DIALECT_EMQX5);
     if (kind == DIALECT_GO_AUTH || (kind == DIALECT_EMQX4 && !is_quoted))
@@ -125,13 +142,13 @@ static const char *go_auth_parameters_add(struct filler *f, unsigned n)
     if (n > 2)
         return "has more parameters than the user name and the access";
     for (unsigned i = 0; i < n; i++)
-        query_add(f->q, value_use(f, i ? LOGIN_ACCESS : LOGIN_USERNAME));
+        query_add(f->q, value_use(f, (struct parameter){.value = i ? LOGIN_ACCESS : LOGIN_USERNAME}));
     return NULL;
 }
 
 static const char *sql_fill(struct filler *f, const char *at)
 {
-    enum login_value values[QUERY_WORDS_MAX], value;
+    struct parameter values[QUERY_WORDS_MAX], value;
     unsigned values_n = 0, own_n = 0;
     for (char quote = 0, name[16]; *at;) {
         const size_t n = quote ? 0 : sql_placeholder_at(f->kind, at, &value);
@@ -183,7 +200,7 @@ static void ldap_value_put(struct filler *f, struct bytes value)
 static const char *word_fill(struct filler *f, const char *at, const char *end)
 {
     for (size_t n; at < end; at += n) {
-        enum login_value value;
+        struct parameter value;
         n = placeholder_at(f->kind, at, &value);
         if (!n && unknown_at(f->kind, at))
             return unknown_at(f->kind, at);

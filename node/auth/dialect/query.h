@@ -20,6 +20,8 @@ enum login_value {
     LOGIN_PEERHOST,
     LOGIN_CERT_NAME,
     LOGIN_CERT_SUBJECT,
+    LOGIN_ATTRS,          /* the client's attributes, for the queries that follow its login */
+    LOGIN_ATTR_TEMPLATES, /* has no placeholder; names the columns for source_user.login_values */
     LOGIN_PASSWORD,
     LOGIN_ACCESS, /* of go-auth: "1", "2" or "4" */
     LOGIN_VALUES

@@ -28,11 +28,14 @@ struct credential {
     uint32_t kind : 4;            /* enum credential_kind */
     uint32_t has_assigned_id : 1; /* its CONNECT had no client id */
     uint32_t has_token_acl : 1;   /* its token, or an HTTP server, has given it an ACL */
+    uint32_t is_name_checked : 1; /* publisher_properties may show its user name */
+    uint32_t has_old_attrs : 1;   /* a review has found that a new login would get other attributes */
 };
 
 static inline uint64_t credential_pack(struct credential c)
 {
-    return (uint64_t)c.password << 32 | (uint32_t)c.origin << 8 | (uint32_t)c.has_token_acl << 5 |
+    return (uint64_t)c.password << 32 | (uint32_t)c.origin << 8 | (uint32_t)c.has_old_attrs << 7 |
+           (uint32_t)c.is_name_checked << 6 | (uint32_t)c.has_token_acl << 5 |
            (uint32_t)c.has_assigned_id << 4 | c.kind;
 }
 
@@ -44,7 +47,9 @@ static inline struct credential credential_unpack(uint64_t packed)
                                .origin = packed >> 8 & CREDENTIAL_ORIGIN_MASK,
                                .kind = packed & 15,
                                .has_assigned_id = packed >> 4 & 1,
-                               .has_token_acl = packed >> 5 & 1};
+                               .has_token_acl = packed >> 5 & 1,
+                               .is_name_checked = packed >> 6 & 1,
+                               .has_old_attrs = packed >> 7 & 1};
 }
 
 /* Returns true if the user is in a password file or in the built-in database. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate_i.h"
+#include "node/core/access/client_attrs.h"
 #include "node/core/clock/own_time.h"
 
 #include "node/auth/jwt.h"
@@ -429,7 +430,7 @@ static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, 
         return true;
     /* The node that passes the message to the client decides. */
     if (verdict.by != VERDICT_HIDDEN && verdict.by != VERDICT_NO_USER &&
-        (s->ident->is_partial || gate_is_foreign(sh, s)))
+        (s->ident->is_partial || gate_is_foreign(sh, s) || session_attrs_are_outdated(s)))
         return true;
     COUNT(sh, ACL_DENIED_DELIVERY); /* not logged: nobody did wrong */
     const char *why = refusal_why(sh, s->ident->own, verdict);

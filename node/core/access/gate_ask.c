@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate_ask.h"
+#include "node/core/access/client_attrs.h"
 #include "node/core/clock/own_time.h"
 
 #include "node/core/conn_i.h"
@@ -120,8 +121,8 @@ static struct gate_question *ask_new(const struct conn *c, struct bytes client_i
     static const char *const qos_names[] = {"0", "1", "2"};
     struct bytes peerhost = bytes_str(c->peer.address);
     struct bytes cert_name = conn_extra(c)->identity ? conn_extra(c)->identity->cert_name : bytes_of(NULL, 0);
-    size_t n =
-        (size_t)client_id.n + username.n + peerhost.n + cert_name.n + i->topic.n + mount_prefix(mount).n;
+    size_t n = (size_t)client_id.n + username.n + peerhost.n + cert_name.n + i->topic.n +
+               mount_prefix(mount).n + conn_attrs(c).n;
     struct gate_question *q = mem_alloc(sizeof *q + n);
     uint8_t *at = q->data;
     *q = (struct gate_question){.shard = c->shard->number, .peerport = c->peer.port, .version = c->version};
@@ -133,6 +134,7 @@ static struct gate_question *ask_new(const struct conn *c, struct bytes client_i
         .cert_common_name = bytes_keep(&at, cert_name),
         .topic = bytes_keep(&at, i->topic),
         .mountpoint = bytes_keep(&at, mount_prefix(mount)),
+        .attrs = bytes_keep(&at, conn_attrs(c)),
         .action = bytes_str(gate_kind_action(i->kind) == ACL_PUBLISH ? "publish" : "subscribe"),
         .qos = bytes_str(qos_names[i->qos]),
         .retain = bytes_str(i->retain ? "true" : "false"),
@@ -281,7 +283,8 @@ const char *gate_explain(struct shard *sh, struct session *s, enum acl_action ac
     if (!sh->gate.acl)
         return NULL;
     struct verdict verdict = gate_judge_topic(sh, s, action, mount_off(s->mount, topic));
-    if (verdict.allows || (action == ACL_SUBSCRIBE && s->ident->is_partial))
+    if (verdict.allows ||
+        (action == ACL_SUBSCRIBE && (s->ident->is_partial || session_attrs_are_outdated(s))))
         return NULL;
     if (verdict.is_open && gate_asks_others(&sh->gate) && (action == ACL_PUBLISH || s->has_granted))
         return NULL; /* a server or a plugin decides, or has decided */

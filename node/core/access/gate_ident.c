@@ -19,6 +19,8 @@ struct record_identity gate_ident_record(const struct gate_ident *i)
         .edge = i->edge,
         .credential = credential_pack(i->credential),
         .login_name = bytes_of(i->text + i->cert_name_n + i->listener_n + 1, i->login_name_n),
+        .attrs = gate_ident_attrs(i),
+        .attrs_digest = i->attrs_digest,
         .is_user_deleted = i->is_user_deleted};
 }
 

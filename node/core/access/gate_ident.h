@@ -15,15 +15,16 @@ struct gate_ident {
     uint64_t number; /* on this shard, never used again */
     uint64_t edge;   /* the member that authorizes its packets and deliveries; 0: the node of the session */
     uint8_t address[ACL_ADDRESS_N];
-    bool has_address;
-    bool is_superuser; /* no rule concerns it */
     uint16_t cert_name_n;
     uint16_t listener_n;
     uint16_t login_name_n;
-    bool is_partial;          /* only its names are known: an older release has stored the session */
-    bool is_user_deleted;     /* see struct own_rights */
-    bool is_review_outdated;  /* something has changed since the review began */
-    uint8_t review_queues;    /* a bit for each enum review_lane_id in which the session waits */
+    bool has_address : 1;
+    bool is_superuser : 1;       /* no rule concerns it */
+    bool is_partial : 1;         /* only its names are known: an older release has stored the session */
+    bool is_user_deleted : 1;    /* see struct own_rights */
+    bool is_review_outdated : 1; /* something has changed since the review began */
+    uint8_t review_queues;       /* a bit for each enum review_lane_id in which the session waits */
+    uint32_t attrs_digest; /* see client_attrs.h; unless it is 0, `text` ends with the attributes and a NUL */
     uint32_t readings_full_s; /* when its token bucket is full again, see review_denial.c */
     struct credential credential;
     struct session **reviewed; /* the field `session` of the review that is under way; NULL: none is */
@@ -31,6 +32,14 @@ struct gate_ident {
     struct acl *own; /* NULL: the client brought no rules; a reference */
     uint8_t text[];  /* the certificate's name, the listener's with a NUL, and the name in the CONNECT */
 };
+
+/* i may be NULL. */
+static inline struct bytes gate_ident_attrs(const struct gate_ident *i)
+{
+    if (!i || !i->attrs_digest)
+        return bytes_of(NULL, 0);
+    return bytes_str((const char *)i->text + i->cert_name_n + i->listener_n + 1 + i->login_name_n);
+}
 
 /* The stored part of an identity, as views. i may be NULL. */
 struct record_identity gate_ident_record(const struct gate_ident *i);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/conn.h"
+#include "node/core/access/client_attrs.h"
 #include "node/core/clock/own_time.h"
 #include "node/core/access/gate_i.h"
 #include "node/core/partition/acl_digests.h"
@@ -10,6 +11,7 @@
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 
 #include <stdlib.h>
 
@@ -32,7 +34,9 @@ static struct bytes listener_of(const struct conn *c)
 /* Takes the reference to `own`, which may be NULL. */
 static void ident_set(struct session *s, const struct record_identity *r, struct acl *own)
 {
-    struct gate_ident *i = mem_alloc(sizeof *i + r->cert_name.n + r->listener.n + 1 + r->login_name.n);
+    const size_t attrs_n = r->attrs_digest ? (size_t)r->attrs.n + 1 : 0;
+    struct gate_ident *i =
+        mem_alloc(sizeof *i + r->cert_name.n + r->listener.n + 1 + r->login_name.n + attrs_n);
     *i = (struct gate_ident){.number = ++s->shard->gate.ident_next,
                              .edge = r->edge,
                              .has_address = r->address.n == ACL_ADDRESS_N,
@@ -40,6 +44,7 @@ static void ident_set(struct session *s, const struct record_identity *r, struct
                              .cert_name_n = (uint16_t)r->cert_name.n,
                              .listener_n = (uint16_t)r->listener.n,
                              .login_name_n = (uint16_t)r->login_name.n,
+                             .attrs_digest = r->attrs_digest,
                              .is_partial = !r->is_known,
                              .is_user_deleted = r->is_user_deleted,
                              .credential = credential_unpack(r->credential),
@@ -48,7 +53,9 @@ static void ident_set(struct session *s, const struct record_identity *r, struct
         bytes_put(i->address, r->address);
     uint8_t *end = bytes_put(bytes_put(i->text, r->cert_name), r->listener);
     *end = 0;
-    bytes_put(end + 1, r->login_name);
+    end = bytes_put(end + 1, r->login_name);
+    if (attrs_n)
+        *bytes_put(end, r->attrs) = 0;
     gate_ident_free(s->ident);
     s->ident = i;
 }
@@ -62,19 +69,27 @@ static void ident_set_of_conn(struct session *s, const struct conn *c, uint64_t 
         .address = bytes_of(address, acl_address(c->peer.address, address) ? sizeof address : 0),
         .cert_name = cert_name_of(c),
         .listener = listener_of(c),
+        .attrs = conn_attrs(c),
+        .attrs_digest = attr_templates_digest(c->settings),
         .edge = edge,
         .credential = credential_pack(c->credential),
         .login_name = bytes_str(conn_extra(c)->login_name)};
     ident_set(s, &r, acl_ref(conn_extra(c)->acl));
 }
 
+/* The gate hides $SYS from tenants, so it judges their sessions also without an ACL. */
+static bool is_of_tenant(const struct session *s)
+{
+    return client_id_has_tenant_prefix(session_id(s));
+}
+
 /* A persistent session needs its identity also without an ACL: there may be one before its client is back. */
 void gate_on_attach(struct session *s, const struct conn *c, uint64_t edge)
 {
     struct shard *sh = s->shard;
-    if (conn_extra(c)->acl)
+    if (conn_extra(c)->acl || is_of_tenant(s))
         gate_owner_note(sh, conn_extra(c)->acl);
-    if (!sh->gate.acl && (!session_is_persistent(s) || s->is_proxy)) {
+    if (!sh->gate.acl && !c->settings->client_attrs && (!session_is_persistent(s) || s->is_proxy)) {
         gate_ident_free(s->ident);
         s->ident = NULL;
         return;
@@ -95,7 +110,7 @@ void gate_ident_restore(struct session *s, const struct record_identity *r)
         acl_unref(own);
         return;
     }
-    if (own || r->is_user_deleted)
+    if (own || r->is_user_deleted || is_of_tenant(s))
         gate_owner_note(s->shard, own);
     ident_set(s, r, own);
 }
@@ -126,6 +141,7 @@ struct acl_client gate_client(struct shard *sh, struct session *s)
         .address = s->ident->has_address ? s->ident->address : NULL,
         .cert_name = bytes_of(s->ident->text, s->ident->cert_name_n),
         .listener = bytes_of(s->ident->text + s->ident->cert_name_n, s->ident->listener_n),
+        .attrs = gate_ident_attrs(s->ident),
         .is_partial = s->ident->is_partial,
     };
 }
@@ -189,7 +205,7 @@ static struct verdict judge_filter(const struct shard *sh, const struct acl_clie
 /* It goes by the session's mountpoint, so it also holds while the client is offline, and at a new leader. */
 static bool is_hidden(const struct shard *sh, const struct session *s, struct bytes topic)
 {
-    return s->mount && sh->settings->hides_sys && mount_is_sys(topic);
+    return s->mount && mount_is_sys(topic) && (sh->settings->hides_sys || is_of_tenant(s));
 }
 
 struct verdict gate_judge_topic(struct shard *sh, struct session *s, unsigned request, struct bytes topic)
@@ -282,6 +298,7 @@ struct acl_client gate_client_of_connect(const struct conn *c, struct bytes clie
     return (struct acl_client){.client_id = client_id,
                                .username = username,
                                .cert_name = cert_name_of(c),
+                               .attrs = conn_attrs(c),
                                .listener = listener_of(c),
                                .address = acl_address(c->peer.address, address) ? address : NULL};
 }

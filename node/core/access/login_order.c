@@ -3,6 +3,7 @@
 
 #include "node/core/access/enhanced.h"
 #include "node/core/access/parked.h"
+#include "node/core/access/tenant.h"
 #include "node/core/conn_i.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
@@ -66,9 +67,18 @@ void login_order_forget(struct conn *c)
     conn_extra_trim(c);
 }
 
+/* A CONNECT whose tenant is not known yet is ordered later, by login_is_superseded(). */
+static bool has_same_tenant(const struct conn *a, const struct conn *b)
+{
+    if (!a->settings->has_tenants && !b->settings->has_tenants)
+        return true;
+    return conn_tenant(a).n && bytes_eq(conn_tenant(a), conn_tenant(b));
+}
+
 static bool has_same_id(const struct login_entry *a, const struct login_entry *b)
 {
-    return a->id_n && bytes_eq(bytes_of(a->id, a->id_n), bytes_of(b->id, b->id_n));
+    return a->id_n && bytes_eq(bytes_of(a->id, a->id_n), bytes_of(b->id, b->id_n)) &&
+           has_same_tenant(a->conn, b->conn);
 }
 
 /* Whether a later CONNECT with the client id is done with its login. */

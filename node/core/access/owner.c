@@ -3,6 +3,7 @@
 
 #include "node/auth/jwt.h"
 #include "node/core/access/own_acl.h"
+#include "node/core/access/tenant.h"
 #include "node/rights/identity.h"
 #include "node/core/mount.h"
 #include "node/core/session/session.h"
@@ -120,6 +121,8 @@ bool owner_lets(const struct session *s, const struct owner *who)
 bool owner_is_replaced(const struct session *s, const struct conn *c, const struct owner *who)
 {
     const struct own_rights has = own_rights_of_session(s);
+    if (session_predates_tenants(s)) /* its subscriptions may lie outside the tenant */
+        return true;
     if (bytes_eq(bytes_str(s->username), who->username))
         return credential_is_of_new_user(has.credential, has.is_user_deleted, c->credential);
     return has.is_user_deleted && (who->proof > OWNER_NOBODY || who->is_free);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/review.h"
 
+#include "node/core/access/client_attrs.h"
 #include "node/core/access/gate_i.h"
 #include "node/core/access/vet.h"
 #include "node/core/partition/state.h"
@@ -9,6 +10,7 @@
 #include "node/rights/identity.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 
 #include <stdlib.h>
 
@@ -40,7 +42,9 @@ void review_fill(struct review *r, const struct session *s)
     *r = (struct review){
         .username = bytes_str(s->username), .shard = s->shard->number, .rights = own_rights_of_session(s)};
     acl_ref(r->rights.acl);
-    r->client_id = r->rights.credential.has_assigned_id ? bytes_str("") : session_id(s);
+    r->client_id = r->rights.credential.has_assigned_id ? bytes_str("") : client_id_bare(session_id(s));
+    r->attrs = session_attrs(s);
+    r->attr_templates = session_attr_templates(s);
     if (s->conn)
         question_of_conn(r, s->conn);
     else
@@ -55,8 +59,8 @@ struct review *review_new(struct session *s)
     CHECK(s->ident && !s->ident->reviewed);
     review_fill(&q, s);
     const struct bytes listener = bytes_of(q.listener, strlen(q.listener) + 1);
-    struct review *r =
-        mem_alloc(sizeof *r + q.client_id.n + q.username.n + q.cert_name.n + q.login_name.n + listener.n);
+    struct review *r = mem_alloc(sizeof *r + q.client_id.n + q.username.n + q.cert_name.n + q.login_name.n +
+                                 listener.n + q.attrs.n + q.attr_templates.n);
     uint8_t *at = r->data;
     *r = q;
     r->client_id = bytes_keep(&at, q.client_id);
@@ -64,6 +68,8 @@ struct review *review_new(struct session *s)
     r->cert_name = bytes_keep(&at, q.cert_name);
     r->login_name = bytes_keep(&at, q.login_name);
     r->listener = (const char *)bytes_keep(&at, listener).p;
+    r->attrs = bytes_keep(&at, q.attrs);
+    r->attr_templates = bytes_keep(&at, q.attr_templates);
     r->session = s;
     s->ident->reviewed = &r->session;
     return r;

@@ -19,7 +19,8 @@ struct shard;
 struct review {
     /* The question. The texts are views, or lie behind a copy from review_new(). */
     struct bytes client_id, username, cert_name;
-    struct bytes login_name; /* the name in the CONNECT, which a user source may have replaced */
+    struct bytes login_name;            /* the name in the CONNECT, which a user source may have replaced */
+    struct bytes attrs, attr_templates; /* see client_attrs.h */
     const char *listener;
     char address[IP_TEXT_N];
     uint32_t shard;

@@ -78,7 +78,8 @@ static void will_revoke(struct session *s)
 static void answer_apply(struct session *s, const struct review *r)
 {
     if (r->refusal && s->conn) {
-        if (r->rights.is_user_deleted && s->expiry_s) /* its leader may be unable to find that out */
+        /* The session's leader may be unable to find these out. */
+        if ((r->rights.is_user_deleted || r->rights.credential.has_old_attrs) && s->expiry_s)
             own_rights_set(s, &r->rights);
         conn_revoke(s->conn, r);
         return;

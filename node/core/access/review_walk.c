@@ -2,6 +2,7 @@
 #include "node/core/access/review_walk.h"
 
 #include "node/core/access/bans_change.h"
+#include "node/core/access/client_attrs.h"
 #include "node/core/access/gate_i.h"
 #include "node/core/access/review_apply.h"
 #include "node/core/access/review_denial.h"
@@ -132,7 +133,7 @@ static struct session *lane_next(struct shard *sh, enum review_lane_id id)
             return NULL;
         s->ident->review_queues &= (uint8_t) ~(1u << id);
     }
-    if (id == REVIEW_BANNED)
+    if (id == REVIEW_BANNED || id == REVIEW_ATTRS)
         return s && s->conn && !session_is_inactive(s) ? s : NULL;
     if (!s || !is_reviewed_here(s))
         return NULL;
@@ -189,6 +190,8 @@ static void lane_run(struct shard *sh, enum review_lane_id id)
         struct session *s = lane_next(sh, id);
         if (s && id == REVIEW_BANNED)
             ban_check(s->conn);
+        else if (s && id == REVIEW_ATTRS)
+            conn_attrs_check(s->conn);
         else if (s && id != REVIEW_LOCAL && v->changes.has_sources)
             sources_ask(s, id);
         else if (s)
@@ -290,6 +293,8 @@ void reviews_on_open(const struct conn *c)
 {
     if (unlikely(c->review_round != c->shard->reviews.round) && is_reviewed_here(c->session))
         queue_add(c->session, REVIEW_DUE);
+    if (conn_attrs_are_outdated(c))
+        walk_start(c->shard, REVIEW_ATTRS);
 }
 
 /* A review may have ended the connection, and only a review of the session finds out whether its user is
@@ -322,6 +327,12 @@ void reviews_on_ban(struct shard *sh)
 {
     walk_start(sh, REVIEW_BANNED);
     lane_run(sh, REVIEW_BANNED);
+}
+
+void reviews_on_attrs(struct shard *sh)
+{
+    walk_start(sh, REVIEW_ATTRS);
+    lane_run(sh, REVIEW_ATTRS);
 }
 
 bool review_hurry(struct session *s)

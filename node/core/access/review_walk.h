@@ -22,6 +22,8 @@ void reviews_on_answer(struct shard *sh, void *review);
 
 /* Holds all connections against the bans; the first slice of them at once. */
 void reviews_on_ban(struct shard *sh);
+/* The same for a change of a listener's client_attrs or publisher_properties. */
+void reviews_on_attrs(struct shard *sh);
 
 /* The next four make up for a change that a walk would miss. */
 void reviews_on_open(const struct conn *c);                      /* it has just got its session */

@@ -26,12 +26,13 @@ struct vets {
     uint64_t next;
 };
 
-/* The first two lanes are queues of sessions, and the next four walk all sessions. */
+/* The first two lanes are queues of sessions, and the next five walk all sessions. */
 enum review_lane_id {
     REVIEW_DUE,
     REVIEW_RETRY,     /* a user source has failed */
     REVIEW_LOCAL,     /* users of password files and of the built-in database; it asks no source */
     REVIEW_BANNED,    /* connections, against the bans */
+    REVIEW_ATTRS,     /* connections, against the settings of client_attrs.h */
     REVIEW_CONNECTED, /* clients with rights from user sources */
     REVIEW_STORED,    /* the same, offline */
     REVIEW_PACKETS,   /* it only counts the questions for which a packet waits */

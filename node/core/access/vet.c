@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/vet.h"
+#include "node/core/access/client_attrs.h"
+#include "node/core/access/tenant.h"
 #include "node/core/clock/own_time.h"
 
 #include "node/auth/jwt.h"
@@ -18,7 +20,8 @@ void vet_answer_fini(struct vet_answer *a)
 {
     free(a->username);
     acl_unref(a->acl);
-    a->username = NULL;
+    free(a->login_values);
+    a->username = a->login_values = NULL;
     a->acl = NULL;
 }
 
@@ -171,11 +174,16 @@ bool vet_take(struct conn *c, struct connect *k, uint8_t *body, uint32_t n, stru
         a->code = RC_SERVER_UNAVAILABLE;
         a->text = "This node is still fetching the ACL of its cluster; try again";
     }
+    if (a->verdict != VET_REFUSE) {
+        const struct vet_ask ask = ask_of(c, k);
+        client_attrs_admit(c, &ask, a);
+    }
     vet_note(c, k->client_id, k->username, a);
     if (a->verdict == VET_REFUSE) {
         vet_answer_fini(a);
         return connect_refuse(c, a->code, a->text);
     }
+    free(a->login_values);
     c->username = a->username;
     if (a->until_ms || a->acl) {
         conn_extra_get(c)->until_ms = own_time_of(c->shard->node, a->until_ms);
@@ -183,6 +191,8 @@ bool vet_take(struct conn *c, struct connect *k, uint8_t *body, uint32_t n, stru
     }
     credential_take(c, k, a);
     c->is_superuser = (a->verdict == VET_ACCEPT && a->is_superuser) || c->settings->is_internal;
+    if (c->settings->has_tenants)
+        return tenant_connect(c, k, body, n);
     if (c->username && ban_stops(c, k))
         return connect_refuse_banned(c);
     return connect_vetted(c, k, body, n);

@@ -61,7 +61,9 @@ struct vet_answer {
     enum hook_outcome asked; /* of a server that was to be asked */
     struct acl *acl;         /* rules about it (acl_parse_own()); NULL: none. A reference, the receiver's */
     struct credential credential; /* with VET_ACCEPT; zeros, if the method cannot look a user up by name */
-    bool has_source_rights;       /* vet_ops.rights has nothing to add */
+    char *login_values;     /* see node/auth/attr_templates.h; NULL: none. From malloc(), the receiver's */
+    bool ignores_name;      /* with VET_ACCEPT: the method would have admitted any user name */
+    bool has_source_rights; /* vet_ops.rights has nothing to add */
 };
 /* Drops what is the receiver's. */
 void vet_answer_fini(struct vet_answer *a);

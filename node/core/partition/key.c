@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/partition/key.h"
 
+#include "proto/base/tenant_id.h"
 #include "proto/record/record.h"
 #include "storage/walk.h"
 
@@ -24,7 +25,7 @@ uint64_t partition_key_hash(const struct partition_key *key, struct bytes name)
 
 uint32_t partition_of_id(const struct partition_key *key, uint32_t count, struct bytes client_id)
 {
-    return (uint32_t)(partition_key_hash(key, client_id) >> 32) % count;
+    return (uint32_t)(partition_key_hash(key, client_id_bare(client_id)) >> 32) % count;
 }
 
 void partition_key_sample_add(struct partition_key_sample *sample, const struct partition_key *key,
@@ -35,8 +36,10 @@ void partition_key_sample_add(struct partition_key_sample *sample, const struct 
     for (uint32_t n = 0; n < SAMPLE_SESSIONS && store_walk_next(&w); n++) {
         if (w.result != OK || !record_session_read(&r, w.value))
             continue;
-        sample->sessions++;
-        sample->misplaced += partition_of_id(key, count, r.client_id) != partition;
+        /* Earlier releases hashed an id together with the prefix of tenants. */
+        const bool counts = r.identity.attrs_digest || !client_id_has_tenant_prefix(r.client_id);
+        sample->sessions += counts;
+        sample->misplaced += counts && partition_of_id(key, count, r.client_id) != partition;
         record_session_fini(&r);
     }
 }

@@ -31,6 +31,7 @@ struct peers {
     uint32_t missed; /* peers of which nothing has been heard since our start, and that may be starting too */
     uint64_t old; /* members that were not last seen with 0.3.0 or later, and so cannot read store format 2 */
     uint64_t without_format_3; /* they run 0.3.0 or older, or have not said what they run */
+    uint64_t without_attrs;    /* members that were last seen without RPC_FEATURE_CLIENT_ATTRS */
     uint64_t absent;           /* peers without a link */
     uint64_t has_drain; /* not 0: a drain has begun, and a load balancer may close this node's connections */
     uint32_t is_draining;  /* clients are told to go to another node */
@@ -101,6 +102,12 @@ static inline void peers_set_formats(struct peers *p, uint32_t peer, bool reads_
     const uint64_t others = ~(1ull << peer);
     __atomic_store_n(&p->old, (p->old & others) | (uint64_t)!reads_2 << peer, __ATOMIC_RELEASE);
     __atomic_store_n(&p->without_format_3, (p->without_format_3 & others) | (uint64_t)!reads_3 << peer,
+                     __ATOMIC_RELEASE);
+}
+/* One thread at a time. */
+static inline void peers_set_attrs(struct peers *p, uint32_t peer, bool lacks_attrs)
+{
+    __atomic_store_n(&p->without_attrs, (p->without_attrs & ~(1ull << peer)) | (uint64_t)lacks_attrs << peer,
                      __ATOMIC_RELEASE);
 }
 static inline bool peers_any(const struct peers *p)

@@ -29,6 +29,7 @@ struct roster_entry {
     uint32_t number;
     bool is_bare; /* it has no local persistent sessions with subscriptions */
     bool reads_format_2, reads_format_3;
+    bool lacks_attrs; /* see peers.without_attrs */
 };
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/session/session_load.h"
 
+#include "node/core/access/tenant.h"
 #include "node/core/backlog/backlog.h"
 #include "node/core/partition/state.h"
 #include "node/core/session/persist.h"
@@ -99,6 +100,14 @@ static void load_connection(struct session *s, const struct record_session *r)
         s->since_ms = s->shard->wall_ms;
 }
 
+static void reserved_id_log(const struct session *s)
+{
+    char id[LOG_ESCAPED_MAX];
+    LOG(s->shard->node->conf.log, LOG_WARNING,
+        "session cannot be resumed client_id=\"%s\" why=\"its prefix is now reserved for tenants\"",
+        log_escape(id, session_id(s)));
+}
+
 static struct session *load_session(struct loader *l, uint64_t number, const struct record_session *r)
 {
     struct shard *sh = l->partition ? l->partition->shard : l->node->shards[node_home(l->node, r->client_id)];
@@ -112,6 +121,8 @@ static struct session *load_session(struct loader *l, uint64_t number, const str
     if (s->is_backlog)
         backlog_on_session(s);
     session_restore(s, r);
+    if (session_predates_tenants(s))
+        reserved_id_log(s);
     s->is_recorded = 1;
     if (l->partition)
         load_connection(s, r);

@@ -5,6 +5,7 @@
 #include "node/rights/identity.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/topic/placeholders.h"
 
 #include <pthread.h>
 #include <sodium.h>
@@ -24,6 +25,7 @@ struct authn_http {
     struct authn *owner;
     struct hook_server *server;
     bool failure_ignores;
+    bool sends_name;
     uint32_t timeout_ms, cache_ms;
     uint8_t secret[crypto_generichash_KEYBYTES];
     pthread_mutex_t lock;
@@ -51,6 +53,8 @@ struct hook_pool *authn_http_new(const struct authn_http_conf *conf, struct auth
                              .failure_ignores = conf->failure_ignores,
                              .timeout_ms = conf->server.timeout_ms,
                              .cache_ms = conf->cache_ms};
+    h->sends_name = template_has(bytes_str(conf->server.url), PLACEHOLDER_USERNAME) ||
+                    template_has(bytes_str(conf->server.body), PLACEHOLDER_USERNAME);
     randombytes_buf(h->secret, sizeof h->secret);
     pthread_mutex_init(&h->lock, NULL);
     if (conf->cache_ms)
@@ -116,6 +120,7 @@ static struct hook_reply reply_copy(const struct hook_reply *r)
 {
     struct hook_reply copy = *r;
     copy.acl = r->acl ? mem_text(r->acl) : NULL;
+    copy.login_values = r->login_values ? mem_text(r->login_values) : NULL;
     copy.left_out = NULL;
     return copy;
 }
@@ -143,7 +148,8 @@ static enum vet_verdict refuse(struct vet_answer *out, const char *text)
     return VET_REFUSE;
 }
 
-static enum vet_verdict verdict_of(const struct hook_reply *r, struct vet_answer *out)
+static enum vet_verdict verdict_of(const struct authn_http *h, const struct hook_reply *r,
+                                   struct vet_answer *out)
 {
     struct acl_fault fault;
     switch (r->answer) {
@@ -155,6 +161,8 @@ static enum vet_verdict verdict_of(const struct hook_reply *r, struct vet_answer
                           "The server that was asked gave it an ACL with a topic that is no topic filter");
         out->until_ms = r->until_s * 1000;
         out->is_superuser = r->is_superuser;
+        out->ignores_name = !h->sends_name;
+        out->login_values = r->login_values ? mem_text(r->login_values) : NULL;
         return VET_ACCEPT;
     case HOOK_DENY:
         refuse(out, "Refused by the server that was asked");
@@ -193,7 +201,7 @@ enum vet_verdict authn_http_recall(struct authn_http *h, const struct vet_ask *q
     if (!is_there)
         return VET_WAIT;
     out->asked = HOOK_RECALLED;
-    enum vet_verdict v = verdict_of(&reply, out);
+    enum vet_verdict v = verdict_of(h, &reply, out);
     hook_reply_fini(&reply);
     return v;
 }
@@ -214,7 +222,7 @@ enum vet_verdict authn_http_ask(struct authn_http *h, const struct vet_ask *q, s
     case HOOK_SAID_ALLOW:
     case HOOK_SAID_DENY:
         keep(h, q, &reply);
-        verdict = verdict_of(&reply, out);
+        verdict = verdict_of(h, &reply, out);
         hook_reply_fini(&reply);
         break;
     case HOOK_FAILED:

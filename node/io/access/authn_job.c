@@ -43,13 +43,17 @@ static const struct pace at_once = {0};
 static struct job *job_new(const struct vet_ask *q, uint32_t at_step)
 {
     struct bytes listener = bytes_of(q->settings->listener, strlen(q->settings->listener) + 1);
-    size_t n = (size_t)q->client_id.n + q->username.n + q->password.n + q->peerhost.n + listener.n;
+    struct bytes templates = bytes_str(q->settings->client_attrs);
+    templates.n += templates.p != NULL; /* with the NUL */
+    size_t n =
+        (size_t)q->client_id.n + q->username.n + q->password.n + q->peerhost.n + listener.n + templates.n;
     struct job *j = mem_alloc(sizeof *j + n);
     uint8_t *at = j->data;
     *j = (struct job){.shard = q->shard, .at = at_step, .n = n, .ask = *q, .settings = *q->settings};
     j->pooled = (struct pool_job){.source = usage_key_of_text(q->peerhost), .is_gone = &j->is_gone};
     j->ask.settings = &j->settings;
     j->settings.listener = (const char *)bytes_keep(&at, listener).p;
+    j->settings.client_attrs = (const char *)bytes_keep(&at, templates).p;
     j->ask.client_id = bytes_keep(&at, q->client_id);
     j->ask.username = bytes_keep(&at, q->username);
     j->ask.password = bytes_keep(&at, q->password);

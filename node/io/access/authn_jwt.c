@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/access/authn_jwt.h"
 
+#include "node/auth/attr_templates.h"
 #include "node/auth/users.h"
 #include "node/io/access/jwks.h"
 #include "node/rights/acl.h"
@@ -123,14 +124,33 @@ static bool rules_take(const struct authn_jwt_conf *conf, const struct jwt *t, s
     return out->acl != NULL;
 }
 
+static bool token_binds_name(const struct authn_jwt_conf *conf)
+{
+    bool binds = *conf->username_claim;
+    for (size_t i = 0; i < conf->claims_n; i++)
+        binds |= strcmp(strchr(conf->claims[i], '='), "=${username}") == 0;
+    return binds;
+}
+
+struct claim_reader {
+    const struct jwt *token;
+    char *number; /* JWT_NUMBER_N bytes */
+};
+
+static struct bytes claim_read(const void *reader, const char *name)
+{
+    const struct claim_reader *r = reader;
+    return jwt_claim(r->token, name, r->number);
+}
+
 static enum vet_verdict token_use(const struct authn_jwt_conf *conf, const struct jwt *t,
                                   const struct vet_ask *q, struct vet_answer *out)
 {
+    char number[JWT_NUMBER_N];
     const char *why = claims_judge(conf, t, q);
     if (why)
         return refuse(out, why);
     if (*conf->username_claim) {
-        char number[JWT_NUMBER_N];
         struct bytes name = jwt_claim(t, conf->username_claim, number);
         if (user_name_judge(name))
             return refuse(out, "The token names no user");
@@ -141,6 +161,9 @@ static enum vet_verdict token_use(const struct authn_jwt_conf *conf, const struc
     }
     if (!rules_take(conf, t, out, &why))
         return refuse(out, why);
+    out->ignores_name = !token_binds_name(conf);
+    out->login_values = login_values_collect(bytes_str(q->settings->client_attrs), PLACEHOLDER_JWT,
+                                             claim_read, &(struct claim_reader){t, number});
     out->until_ms = t->exp_s ? (t->exp_s + conf->leeway_s) * 1000 : 0;
     return VET_ACCEPT;
 }

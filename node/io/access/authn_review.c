@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/access/authn_review.h"
 
+#include "node/auth/attr_templates.h"
 #include "node/core/access/review_walk.h"
 #include "node/core/mail.h"
 #include "node/io/access/authn_i.h"
@@ -33,6 +34,7 @@ struct reviewer {
     struct authn *authn;
     struct review *review;
     struct inquiry inquiry; /* its set is NULL if there are sources, and this thread may not ask them */
+    char *login_values;     /* of the user that a source has found; owned */
 };
 
 /* ---- the user ---- */
@@ -103,6 +105,9 @@ static struct user_now user_in_source(struct reviewer *j, uint32_t at, enum sour
         u.state = USER_UNSURE; /* the row is that of the login, so the settings are wrong */
     else if (result == LOOKUP_NO_USER || result == LOOKUP_REFUSED)
         u.state = result == LOOKUP_NO_USER ? USER_ABSENT : USER_REFUSED;
+    free(j->login_values);
+    j->login_values = found.login_values;
+    found.login_values = NULL;
     source_user_fini(&found);
     return u;
 }
@@ -302,6 +307,38 @@ static bool is_user_unread_at_home(const struct reviewer *j, const struct user_n
            u->source == authn_sources_home(j->inquiry.set, rights->credential) && u->source != SOURCES_MAX;
 }
 
+/* Returns the attributes that a new login of the user would get, from malloc(), or NULL. */
+static char *attrs_judge(struct reviewer *j)
+{
+    struct review *r = j->review;
+    char *attrs = attr_templates_refill(r->attr_templates, r->attrs, bytes_str(j->login_values));
+    j->inquiry.lookup.login.v[LOGIN_ATTRS] = bytes_str(attrs);
+    r->rights.credential.has_old_attrs = !bytes_eq(bytes_str(attrs), r->attrs);
+    if (r->rights.credential.has_old_attrs && !r->refusal) {
+        r->refusal = "The client's attributes have changed; connect again";
+        r->code = RC_ADMINISTRATIVE_ACTION;
+    }
+    return attrs;
+}
+
+static void login_judge(struct reviewer *j)
+{
+    struct review *r = j->review;
+    const struct source_set *set = j->inquiry.set;
+    const bool was_superuser = r->rights.is_superuser;
+    struct user_now u;
+    if (!user_judge(j, &u) && !is_user_unread_at_home(j, &u))
+        return;
+    if (credential_is_local(r->rights.credential)) {
+        r->is_incomplete |= !set && r->rights.is_superuser != u.is_superuser;
+        r->rights.is_superuser = u.is_superuser;
+    }
+    char *attrs = u.state == USER_FOUND && r->attr_templates.n ? attrs_judge(j) : NULL;
+    if (set)
+        rights_read(j, &u, was_superuser);
+    free(attrs);
+}
+
 static void login_review(struct authn *a, struct source_set *set, struct review *r)
 {
     struct reviewer j = {a, r,
@@ -309,17 +346,11 @@ static void login_review(struct authn *a, struct source_set *set, struct review 
                                      .relay = a->sources.relay,
                                      .lookup.login.v = {[LOGIN_CLIENT_ID] = r->client_id,
                                                         [LOGIN_PEERHOST] = bytes_str(r->address),
-                                                        [LOGIN_CERT_NAME] = r->cert_name}}};
-    const bool was_superuser = r->rights.is_superuser;
-    struct user_now u;
-    if (!user_judge(&j, &u) && !is_user_unread_at_home(&j, &u))
-        return;
-    if (credential_is_local(r->rights.credential)) {
-        r->is_incomplete |= !set && r->rights.is_superuser != u.is_superuser;
-        r->rights.is_superuser = u.is_superuser;
-    }
-    if (set)
-        rights_read(&j, &u, was_superuser);
+                                                        [LOGIN_CERT_NAME] = r->cert_name,
+                                                        [LOGIN_ATTRS] = r->attrs,
+                                                        [LOGIN_ATTR_TEMPLATES] = r->attr_templates}}};
+    login_judge(&j);
+    free(j.login_values);
 }
 
 /* ---- the callers ---- */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/access/authn_sources.h"
 
+#include "node/core/access/client_attrs.h"
 #include "node/io/access/credentials.h"
 #include "node/io/access/hasher.h"
 #include "node/io/access/remember.h"
@@ -40,6 +41,7 @@ static struct login login_of(const struct vet_ask *q)
                            [LOGIN_CLIENT_ID] = q->client_id,
                            [LOGIN_PEERHOST] = q->peerhost,
                            [LOGIN_CERT_NAME] = q->identity ? q->identity->cert_name : bytes_of(NULL, 0),
+                           [LOGIN_ATTR_TEMPLATES] = bytes_str(q->settings->client_attrs),
                            [LOGIN_PASSWORD] = q->password}};
 }
 
@@ -53,7 +55,9 @@ static enum vet_verdict login_end(struct authn_sources *a, struct source_login *
         out->username = pending->user.name;
         out->is_superuser = pending->user.is_superuser;
         out->credential = pending->credential;
-        pending->user.name = NULL;
+        out->login_values = pending->user.login_values;
+        out->ignores_name = !pending->user.is_name_checked;
+        pending->user.name = pending->user.login_values = NULL;
     }
     source_user_fini(&pending->user);
     return fits ? VET_ACCEPT : password_refuse(out);
@@ -162,6 +166,9 @@ enum vet_verdict authn_sources_rights(struct source_set *set, const struct vet_a
     i.lookup.login.v[LOGIN_PASSWORD] = bytes_of(NULL, 0);
     if (out->username)
         i.lookup.login.v[LOGIN_USERNAME] = bytes_str(out->username);
+    out->verdict = v;
+    char *attrs = client_attrs_new(q, out);
+    i.lookup.login.v[LOGIN_ATTRS] = bytes_str(attrs);
     enum lookup_result result = inquiry_rights(&i, home, &rights);
     if (result == LOOKUP_OK)
         result = inquiry_acl_make(&i, out->acl, &rights, &acl);
@@ -170,6 +177,7 @@ enum vet_verdict authn_sources_rights(struct source_set *set, const struct vet_a
         out->acl = acl;
         out->is_superuser = rights.is_superuser;
     }
+    free(attrs);
     free(rights.lines.p);
     return result == LOOKUP_OK ? v : inquiry_refuse(&i, result, out);
 }

@@ -195,6 +195,8 @@ static unsigned template_check(struct checker *c, const char *key, enum query_sy
         fault = "needs the subject of a certificate; Covey has only its common name";
     if (!fault && q.used & 1u << LOGIN_PASSWORD && strcmp(key, "user_query") != 0)
         fault = "has ${password}, which only user_query may have";
+    if (!fault && q.used & 1u << LOGIN_ATTRS && !is_acl && strcmp(key, "superuser_query") != 0)
+        fault = "has ${client_attrs.NAME}, which only acl_query and superuser_query may have";
     if (!fault && q.used & 1u << LOGIN_ACCESS && !is_acl)
         fault = "has a second parameter, which only acl_query may have";
     if (!fault && syntax == QUERY_REDIS)

@@ -18,11 +18,11 @@ static struct bytes text_of(const ASN1_STRING *s)
 }
 
 /* The last one is the most specific. */
-static struct bytes common_name(X509 *cert)
+static struct bytes subject_part(X509 *cert, int nid)
 {
     X509_NAME *name = X509_get_subject_name(cert);
     int at = -1, found = -1;
-    while ((at = X509_NAME_get_index_by_NID(name, NID_commonName, at)) >= 0)
+    while ((at = X509_NAME_get_index_by_NID(name, nid, at)) >= 0)
         found = at;
     return text_of(found >= 0 ? X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, found)) : NULL);
 }
@@ -63,7 +63,7 @@ static struct bytes name_of(X509 *cert, enum io_cert_name from)
     case IO_CERT_NONE:
         break;
     case IO_CERT_CN:
-        return common_name(cert);
+        return subject_part(cert, NID_commonName);
     case IO_CERT_DN:
         return subject(cert);
     case IO_CERT_SAN:
@@ -97,10 +97,15 @@ static struct identity *certificate_add(struct identity *i, X509 *cert)
 
 struct identity *cert_identity(X509 *cert, struct io_cert_names from)
 {
-    const struct identity names = {.cert_name = common_name(cert),
+    const struct identity names = {.cert_name = subject_part(cert, NID_commonName),
                                    .user = name_of(cert, (enum io_cert_name)from.user),
                                    .client_id = name_of(cert, (enum io_cert_name)from.client_id)};
-    struct identity *i = identity_copy(&names, bytes_of(NULL, 0));
+    const struct bytes none = {0};
+    const struct bytes organization = from.has_organization ? subject_part(cert, NID_organizationName) : none;
+    const struct bytes unit = from.has_organization ? subject_part(cert, NID_organizationalUnitName) : none;
+    struct identity *i = identity_with_organization(&names, organization, unit);
+    text_free(organization);
+    text_free(unit);
     text_free(names.cert_name);
     text_free(names.user);
     text_free(names.client_id);

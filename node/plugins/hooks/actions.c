@@ -10,6 +10,7 @@
 #include "node/core/session/will.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 
 #include <stdlib.h>
 
@@ -151,7 +152,8 @@ struct plugin_kick *plugin_kick_new(struct bytes name, bool is_username, bool ha
 static bool kick_matches(const struct plugin_kick *k, const struct session *s)
 {
     if (!k->is_username)
-        return k->name.n == 0 || bytes_eq(k->name, session_id(s));
+        return k->name.n == 0 || bytes_eq(k->name, session_id(s)) ||
+               bytes_eq(k->name, client_id_bare(session_id(s)));
     return s->username ? k->name.n && bytes_eq(k->name, bytes_str(s->username)) : k->name.n == 0;
 }
 

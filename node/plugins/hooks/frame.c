@@ -3,6 +3,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 
 #include <string.h>
 
@@ -107,6 +108,7 @@ void plugin_put_request(struct buffer *b, enum plugin_frame kind, const struct p
     };
     struct bytes *v[TEXTS_N];
     size_t n = 0;
+    q.client.id = client_id_bare(q.client.id); /* the id that the plugin has seen at the login */
     texts_of(&q, v);
     for (int i = 0; i < TEXTS_N; i++) {
         h.text_n[i] = v[i]->p ? v[i]->n : NONE;

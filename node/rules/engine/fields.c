@@ -3,6 +3,7 @@
 
 #include "node/rules/engine/rule.h"
 #include "proto/mqtt/props.h"
+#include "proto/topic/attrs.h"
 
 #include <string.h>
 
@@ -39,6 +40,15 @@ static struct bytes peer_name(struct arena *a, struct bytes address, uint16_t po
     return bytes_of(text, (size_t)(at - text));
 }
 
+static struct value attrs_object(struct arena *a, struct bytes attrs)
+{
+    struct field *fields = arena_alloc(a, ATTRS_MAX * sizeof *fields);
+    uint32_t n = 0;
+    for (struct attr attr; n < ATTRS_MAX && attrs_next(&attrs, &attr);)
+        fields[n++] = (struct field){attr.name, value_text(attr.value)};
+    return value_object(fields, n);
+}
+
 void fields_add_client(struct event_fields *e, const struct event_client *c, unsigned wants)
 {
     if (c->edge)
@@ -51,7 +61,7 @@ void fields_add_client(struct event_fields *e, const struct event_client *c, uns
         if (wants & RULE_WANTS_PEERNAME)
             fields_add(e, "peername", value_text(peer_name(e->arena, address, c->port)));
     }
-    fields_add(e, "client_attrs", value_object(NULL, 0));
+    fields_add(e, "client_attrs", c->attrs.n ? attrs_object(e->arena, c->attrs) : value_object(NULL, 0));
 }
 
 /* ---- properties ----------------------------------------------------------------------------------- */

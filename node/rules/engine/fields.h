@@ -15,6 +15,7 @@ enum { EVENT_FIELDS_MAX = 32, EVENT_ID_N = 16, EVENT_USER_PROPS_MAX = 1000 };
 struct event_client {
     struct bytes id;
     struct bytes username; /* p is NULL if the client has none */
+    struct bytes attrs;    /* see proto/topic/attrs.h */
     const char *address;   /* NULL or "" if unknown */
     const char *edge;      /* the node that it is connected to; NULL: this one */
     uint16_t port;

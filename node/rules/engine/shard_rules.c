@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/conn.h"
+#include "node/core/access/client_attrs.h"
 #include "node/rules/engine/shard_rules_i.h"
 
 #include "node/core/conn_i.h"
@@ -91,9 +92,11 @@ struct event_client rules_client(const struct session *s, const struct conn *c)
     struct event_client who = {.port = 0};
     if (s) {
         who.id = session_id(s);
+        who.attrs = session_attrs(s);
         who.username = s->username && *s->username ? bytes_str(s->username) : bytes_of(NULL, 0);
     }
     if (c) {
+        who.attrs = conn_attrs(c);
         who.address = c->peer.address;
         who.port = c->peer.port;
         who.edge = c->settings->edge;

@@ -4,6 +4,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 
+#include "node/core/access/client_attrs.h"
 #include "node/core/access/enhanced.h"
 #include "node/core/access/gate.h"
 #include "node/core/access/login_order.h"
@@ -58,7 +59,7 @@ static struct conn *conn_release(struct edge *e)
     gate_ident_free(e->proxy->ident); /* no plugin's answer finds the proxy any more */
     e->proxy->ident = NULL;
     c->extra->edge = NULL;
-    c->extra->is_edge_full = false;
+    c->is_edge_full = false;
     conn_extra_trim(c);
     return c;
 }
@@ -101,12 +102,19 @@ static bool waits_for_routes(struct edge *e)
     return true;
 }
 
+/* An older leader would ignore the attributes, and pass on a forged property. */
+static bool leader_is_too_old(const struct edge *e, uint32_t peer)
+{
+    return e->needs_attrs && peer != LINK_SELF &&
+           !(e->shard->partitions->links[peer].features & RPC_FEATURE_CLIENT_ATTRS);
+}
+
 void edge_try(struct edge *e)
 {
     struct shard *sh = e->shard;
     uint32_t peer = leader_link(sh, e->partition);
     edge_drop_stale(e);
-    if (e->end.id || waits_for_routes(e) || peer == LINKS ||
+    if (e->end.id || waits_for_routes(e) || peer == LINKS || leader_is_too_old(e, peer) ||
         (e->state == EDGE_ASKING && importer_holds_back(sh, session_id(e->proxy))))
         return;
     e->decides = link_has_verdicts(sh->partitions, peer);
@@ -207,6 +215,7 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
                        .connection = decided.connection,
                        .connect = mem_dup(body.p, body.n),
                        .connect_n = body.n,
+                       .needs_attrs = listener_needs_attrs(c->settings),
                        .stamp = stamp,
                        .arrived_ms = sh->now_ms - login_waited_ms(c),
                        .deadline_ms = sh->now_ms + wait_ms,

@@ -52,9 +52,9 @@ void edge_pace(struct edge *e)
     const bool is_paused = e->shard->partitions->leaders[e->partition].paused_until_ms;
     bool is_full = is_paused || e->state != EDGE_OPEN || e->kept_bytes > TUNNEL_WINDOW_BYTES ||
                    (e->end.id && e->credit <= 0);
-    if (!c || is_full == c->extra->is_edge_full)
+    if (!c || is_full == c->is_edge_full)
         return;
-    c->extra->is_edge_full = is_full;
+    c->is_edge_full = is_full;
     if (is_full)
         e->full_ms = e->shard->now_ms;
     else /* the time in which nobody listened does not count for the Keep Alive */

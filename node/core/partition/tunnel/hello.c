@@ -12,6 +12,7 @@
 #include "node/rights/acl.h"
 #include "node/rights/identity.h"
 #include "proto/base/mem.h"
+#include "proto/topic/attrs.h"
 
 /* The settings of a listener that count at the leader. New ones go at the end. */
 #define LISTENER_VALUES(X)      \
@@ -66,6 +67,8 @@ static struct bytes listener_pack(const struct settings *set, const char *node)
     m.node = text_of(node);
     m.mountpoint = text_of(set->mountpoint);
     m.response_info = text_of(set->response_info);
+    m.client_attrs = (char *)(uintptr_t)set->client_attrs;
+    m.publisher_properties = (char *)(uintptr_t)set->publisher_properties;
     m.has_port = set->port != 0;
     m.port = set->port;
     m.n_values = array_len(values);
@@ -88,6 +91,7 @@ static void login_put(Covey__Tunnel__Hello *m, Covey__Tunnel__Identity *identity
 {
     const struct conn_extra *x = conn_extra(c);
     m->username = c->username;
+    m->attrs = x->attrs;
     m->has_is_address_counted = m->is_address_counted = c->is_address_counted;
     m->has_will_asked = c->will_asked != 0;
     m->will_asked = c->will_asked;
@@ -211,6 +215,10 @@ static bool settings_read(struct settings *set, const Covey__Tunnel__Listener *m
     *set = (struct settings){.listener = m->name,
                              .edge = m->node,
                              .mountpoint = m->mountpoint,
+                             .client_attrs = m->client_attrs,
+                             .has_tenants =
+                                 attrs_find(bytes_str(m->client_attrs), bytes_str(ATTR_TENANT)).n != 0,
+                             .publisher_properties = m->publisher_properties,
                              .response_info = m->response_info,
                              .port = (uint16_t)m->port};
 #define X(field)           \
@@ -287,6 +295,8 @@ bool hello_conn_init(struct shard *sh, const struct hello *h, struct tunnel *t)
     c->is_address_counted = m->is_address_counted != 0;
     c->will_asked = (uint8_t)m->will_asked;
     conn_set_identity(c, m->identity ? identity_of(m->identity) : NULL);
+    if (m->attrs)
+        conn_extra_get(c)->attrs = mem_text(m->attrs);
     if (rights.acl)
         conn_extra_get(c)->acl = rights.acl;
     return true;

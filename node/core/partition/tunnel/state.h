@@ -47,6 +47,7 @@ struct edge {
     bool is_reopening; /* it has a place in the window */
     bool drops_will;
     bool has_disconnect; /* the client has sent one */
+    bool needs_attrs;    /* see listener_needs_attrs() */
     bool was_opened;     /* a leader may have acted on the CONNECT */
     uint8_t partition;
     uint8_t state;    /* enum edge_state */

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_ACCESS_CLIENT_ATTRS_H
+#define COVEY_CORE_ACCESS_CLIENT_ATTRS_H
+
+/* A client's attributes (decision 115). Its login makes them from the listener's client_attrs, and they stay
+ * fixed for the connection. Its session stores them, with a digest of that setting. */
+
+#include "node/core/conn.h"
+#include "proto/topic/placeholders.h"
+
+struct node;
+struct vet_answer;
+struct vet_ask;
+
+/* Returns the attributes of a client that this answer admits, from malloc(), or NULL. Any thread. */
+char *client_attrs_new(const struct vet_ask *q, const struct vet_answer *a);
+/* Gives c its attributes, or makes the answer a refusal. */
+void client_attrs_admit(struct conn *c, const struct vet_ask *q, struct vet_answer *a);
+
+static inline struct bytes conn_attrs(const struct conn *c)
+{
+    return bytes_str(conn_extra(c)->attrs);
+}
+struct bytes session_attrs(const struct session *s);
+/* The values for placeholders, as views of c and the two names. */
+struct client_values conn_values(const struct conn *c, struct bytes client_id, struct bytes username);
+
+/* Is 0 only for a listener without client_attrs. Sessions store it. */
+uint32_t attr_templates_digest(const struct settings *listener);
+/* Returns the templates that have made the session's attributes. p is NULL if this node does not have them.
+ */
+struct bytes session_attr_templates(const struct session *s);
+/* Returns true if the session is offline, and its client may get other attributes at its next login. */
+bool session_attrs_are_outdated(const struct session *s);
+
+/* Returns true if the client_attrs or publisher_properties of a listener differ between two settings of a
+ * node. */
+bool listeners_attrs_differ(const struct settings *before, const struct settings *after);
+/* Returns true if one of these two keys of its listener has changed since c was accepted. */
+bool conn_attrs_are_outdated(const struct conn *c);
+/* Ends such a connection, without its will. */
+void conn_attrs_check(struct conn *c);
+
+/* Returns true if a leader needs RPC_FEATURE_CLIENT_ATTRS for the listener's clients. */
+static inline bool listener_needs_attrs(const struct settings *listener)
+{
+    return listener->client_attrs || listener->publisher_properties;
+}
+/* Returns true if the listener refuses its clients, because a member of the cluster lacks that feature. */
+bool listener_awaits_upgrade(const struct node *n, const struct settings *listener);
+
+#endif
