@@ -4,6 +4,7 @@
 #include "node/io/access/authz.h"
 #include "node/rights/acl_padding.h"
 #include "node/users/device_command.h"
+#include "proto/topic/attrs.h"
 #include "proto/topic/topic.h"
 
 /* The rules of authorization: what they are, whom they have refused, and what they would say. */
@@ -84,13 +85,29 @@ static void list(struct call *c)
 
 struct question {
     struct acl_client client;
+    struct buffer attrs;
     uint8_t address[ACL_ADDRESS_N];
     enum acl_action action;
     struct bytes topic;
 };
 
+static bool attr_take(struct call *c, struct question *q, const char *word)
+{
+    const struct bytes name = bytes_of(word, strcspn(word, "="));
+    if (!word[name.n] || !attr_name_is_valid(name)) {
+        call_fail(c, "An attribute is given as --attr NAME=VALUE.");
+        return false;
+    }
+    attrs_add(&q->attrs, name,
+              bytes_str(word + name.n + 1)); /* as at a login, a bad value counts as missing */
+    q->client.attrs = buffer_bytes(&q->attrs);
+    return true;
+}
+
 static bool option_take(struct call *c, struct question *q, const char *name, const char *value)
 {
+    if (strcmp(name, "--attr") == 0)
+        return attr_take(c, q, value);
     if (strcmp(name, "--client") == 0)
         q->client.client_id = bytes_str(value);
     else if (strcmp(name, "--username") == 0)
@@ -102,9 +119,8 @@ static bool option_take(struct call *c, struct question *q, const char *name, co
     else if (strcmp(name, "--address") == 0 && acl_address(value, q->address))
         q->client.address = q->address;
     else {
-        call_fail(c,
-                  "Options are --client ID, --username NAME, --cert NAME, --address ADDRESS and --listener "
-                  "LISTENER.");
+        call_fail(c, "Options are --client ID, --username NAME, --cert NAME, --address ADDRESS, --listener "
+                     "LISTENER and --attr NAME=VALUE.");
         return false;
     }
     return true;
@@ -132,17 +148,14 @@ static bool question_read(struct call *c, struct question *q)
     return is_good;
 }
 
-static void check(struct call *c)
+static void question_answer(struct call *c, const struct question *q)
 {
-    struct question q = {0};
     bool is_whole = true;
-    if (!question_read(c, &q))
-        return;
     struct acl *a = acl_get(c);
     if (!a)
         return;
-    uint32_t verdict = q.action == ACL_PUBLISH ? acl_on_topic(a, &q.client, q.action, q.topic)
-                                               : acl_on_filter(a, &q.client, q.topic, &is_whole);
+    uint32_t verdict = q->action == ACL_PUBLISH ? acl_on_topic(a, &q->client, q->action, q->topic)
+                                                : acl_on_filter(a, &q->client, q->topic, &is_whole);
     bool is_asked = verdict == acl_rules(a) && server_is_asked(c);
     text_add(&c->out, is_asked ? "no rule fits: authorization.http is asked" : effect_name(a, verdict));
     if (is_asked) {
@@ -159,6 +172,14 @@ static void check(struct call *c)
     if (acl_allows(a, verdict) && !is_whole)
         text_add(&c->out, "Some topics of it are denied: those messages are left out.\n");
     acl_unref(a);
+}
+
+static void check(struct call *c)
+{
+    struct question q = {0};
+    if (question_read(c, &q))
+        question_answer(c, &q);
+    buffer_fini(&q.attrs);
 }
 
 static void reload(struct call *c)
@@ -184,8 +205,9 @@ static void cache_clean(struct call *c)
 const struct command commands_acl[] = {
     {"acl", "list", "", "List the ACL entries, and how often each has refused", 0, 0, COMMAND_ROWS, list},
     {"acl", "check",
-     "[--client ID] [--username U] [--cert N] [--address A] [--listener L] publish|subscribe <topic>",
-     "Say whether the ACL allows it, and which entry decides", 2, 12, COMMAND_LOOKS, check},
+     "[--client ID] [--username U] [--cert N] [--address A] [--listener L] [--attr NAME=VALUE] "
+     "publish|subscribe <topic>",
+     "Say whether the ACL allows it, and which entry decides", 2, 12 + 2 * ATTRS_MAX, COMMAND_LOOKS, check},
     {"acl", "add", "allow|deny all|user N|client ID publish|subscribe|all <topic>",
      "Add an ACL entry on all nodes, as the dashboard does", 4, 6, COMMAND_CHANGES | COMMAND_REPLICATES,
      device_rule_add},

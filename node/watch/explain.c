@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/watch/explain.h"
+#include "node/core/access/client_attrs.h"
 #include "node/core/access/gate.h"
 #include "node/core/clock/own_time.h"
 
@@ -99,6 +100,23 @@ static void rights(struct shard *sh, struct session *s, struct bytes topic, stru
     snprintf(out->publish_why, sizeof out->publish_why, "%s", publish ? publish : "");
 }
 
+static void attr_append(char *list, size_t size, struct bytes name, struct bytes value)
+{
+    const size_t n = strlen(list);
+    snprintf(list + n, size - n, "%s%.*s%s%.*s", n ? ", " : "", (int)name.n, (const char *)name.p,
+             value.n ? "=" : "", (int)value.n, (const char *)value.p);
+}
+
+static void attrs_describe(const struct session *s, struct explain_client *out)
+{
+    struct bytes attrs = session_attrs(s), templates = session_attr_templates(s);
+    for (struct attr t; attrs_next(&templates, &t);)
+        if (!attrs_find(attrs, t.name).p)
+            attr_append(out->missing_attrs, sizeof out->missing_attrs, t.name, bytes_str(""));
+    for (struct attr a; attrs_next(&attrs, &a);)
+        attr_append(out->attrs, sizeof out->attrs, a.name, a.value);
+}
+
 static void state_of(const struct shard *sh, const struct session *s, struct explain_client *out)
 {
     const struct settings *set = sh->settings;
@@ -145,6 +163,7 @@ void explain_client(struct shard *sh, struct bytes client_id, struct bytes topic
     if (!out->matching_n)
         find_near(s, topic, out);
     rights(sh, s, topic, out);
+    attrs_describe(s, out);
 }
 
 /* ---- a topic -------------------------------------------------------------------------------------- */

@@ -8,6 +8,7 @@
 #include "node/rights/acl.h"
 #include "node/watch/inspect.h"
 #include "cluster/core/member.h"
+#include "proto/topic/attrs.h"
 
 struct shard;
 
@@ -52,6 +53,9 @@ struct explain_client {
     bool may_publish;
     char receive_why[ACL_WHY_N]; /* "Denied by line 3 of the ACL" */
     char publish_why[ACL_WHY_N];
+    char attrs[ATTRS_MAX * (ATTR_NAME_BYTES_MAX + ATTR_VALUE_BYTES_MAX + 3)]; /* "line=4, site=berlin" */
+    char missing_attrs[ATTRS_MAX *
+                       (ATTR_NAME_BYTES_MAX + 2)]; /* the names for which its login gave no value */
 };
 /* topic.n 0: none. subs gets an inspect_sub of each listed subscription that matches. */
 void explain_client(struct shard *sh, struct bytes client_id, struct bytes topic, struct explain_client *out,

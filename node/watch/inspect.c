@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/watch/inspect.h"
+#include "node/core/access/client_attrs.h"
 #include "node/core/access/gate_ident.h"
 #include "node/core/clock/own_time.h"
 #include "node/core/session/queue_peek.h"
@@ -104,11 +105,12 @@ static void put_session(struct inspect_buf *out, const struct session *s)
 {
     struct bytes username = username_of(s);
     struct bytes mountpoint = mount_prefix(s->mount);
+    const struct bytes attrs = session_attrs(s);
     /* The names in the settings of a tunnel go with the tunnel, so the record has copies. */
     const struct bytes node = inspect_node_of(s),
                        listener = bytes_str(s->conn ? s->conn->settings->listener : NULL);
-    struct inspect_session *r =
-        inspect_record(out, sizeof *r, s->id_n + username.n + mountpoint.n + node.n + listener.n + 1);
+    struct inspect_session *r = inspect_record(
+        out, sizeof *r, s->id_n + username.n + mountpoint.n + node.n + listener.n + 1 + attrs.n + 1);
     r->number = s->number;
     r->created_ms = own_time_shown(s->shard->node, s->created_ms);
     r->since_ms = own_time_shown(s->shard->node, s->since_ms);
@@ -134,7 +136,7 @@ static void put_session(struct inspect_buf *out, const struct session *s)
     r->mountpoint_n = mountpoint.n;
     r->node_n = (uint16_t)node.n;
     uint8_t *at = bytes_put(bytes_put(bytes_put(r->text, session_id(s)), username), mountpoint);
-    bytes_put(bytes_put(at, node), listener);
+    bytes_put(bytes_put(bytes_put(at, node), listener) + 1, attrs);
 }
 
 static bool has_part(struct bytes text, struct bytes part)

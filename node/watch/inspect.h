@@ -64,7 +64,8 @@ struct inspect_session {
     uint8_t version; /* enum mqtt_version */
     uint16_t node_n;
     char address[46];
-    uint8_t text[]; /* client id, user name, mountpoint, node, listener with a NUL */
+    uint8_t
+        text[]; /* client id, user name, mountpoint, node, listener and attributes; the last two with a NUL */
 };
 static inline struct bytes inspect_session_id(const struct inspect_session *s)
 {
@@ -89,6 +90,11 @@ static inline struct bytes inspect_session_node(const struct inspect_session *s)
 static inline const char *inspect_session_listener(const struct inspect_session *s)
 {
     return (const char *)inspect_session_node(s).p + s->node_n;
+}
+/* See proto/topic/attrs.h. */
+static inline struct bytes inspect_session_attrs(const struct inspect_session *s)
+{
+    return bytes_str(strchr(inspect_session_listener(s), 0) + 1);
 }
 
 struct subscription;

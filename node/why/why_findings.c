@@ -157,6 +157,15 @@ static void of_client(struct why_case *w)
         why_find(w, "note", "MAY_NOT_PUBLISH", WHY_PARAMS("reason", reason),
                  "It may not itself publish to the topic: %s.", reason ? reason : "");
     }
+    const bool is_denied = !json_bool(c, "may_publish", true) || !json_bool(c, "may_receive", true);
+    const char *attrs = json_str(c, "attributes"), *missing = json_str(c, "missing_attributes");
+    if (is_denied && attrs)
+        why_find(w, "note", "ATTRIBUTES", WHY_PARAMS("attributes", attrs),
+                 "The ACL sees these attributes of it: %s.", attrs);
+    if (is_denied && missing)
+        why_find(w, "note", "ATTRIBUTES_MISSING", WHY_PARAMS("names", missing),
+                 "Its login gave no value for %s. An ACL entry with a missing attribute allows nothing.",
+                 missing);
     if (!json_bool(c, "connected", false) && !json_int(c, "expiry_interval", 0))
         why_find(w, "note", "NO_EXPIRY", NULL, "Its session ends with its connection.");
 }

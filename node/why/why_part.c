@@ -249,6 +249,10 @@ static void rights_put(json_t *o, const struct explain_client *c)
         json_put(o, "receive_why", json_of_str(c->receive_why));
     if (!c->may_publish)
         json_put(o, "publish_why", json_of_str(c->publish_why));
+    if (*c->attrs)
+        json_put(o, "attributes", json_of_str(c->attrs));
+    if (*c->missing_attrs)
+        json_put(o, "missing_attributes", json_of_str(c->missing_attrs));
     if (c->near) {
         json_put(o, "near", json_of_str(near[c->near]));
         json_put(o, "near_filter", json_of_bytes(bytes_of(c->near_filter, c->near_n)));

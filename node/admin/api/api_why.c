@@ -106,6 +106,8 @@ API_SHAPE(client_shape, "why_client", API_HAS("node", STRING, "The node that has
           API_MAY("may_receive", BOOL, "Whether the ACL lets the topic reach it"),
           API_MAY("may_publish", BOOL, "Whether the ACL lets it publish to the topic"),
           API_MAY("receive_why", STRING, "Why not"), API_MAY("publish_why", STRING, "Why not"),
+          API_MAY("attributes", STRING, "Its attributes as NAME=VALUE, with commas between them"),
+          API_MAY("missing_attributes", STRING, "The attributes for which its login gave no value"),
           API_MAY("near", STRING, "In what a filter differs that nearly matches: case, slash or dollar"),
           API_MAY("near_filter", STRING, "That filter"));
 API_SHAPE(state_shape, "why_topic",

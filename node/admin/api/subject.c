@@ -4,6 +4,7 @@
 #include "node/admin/kit/json_base64.h"
 #include "node/admin/kit/ask.h"
 #include "proto/base/mem.h"
+#include "proto/topic/attrs.h"
 #include "proto/topic/topic.h"
 
 #include <sodium.h>
@@ -64,6 +65,14 @@ static void limits_put(json_t *o, const struct settings *set, struct bytes clien
              limit_of(client_id_is_bridge(client_id) ? set->bridge_queue_len_max : set->queue_len_max));
 }
 
+static json_t *attrs_json(struct bytes attrs)
+{
+    json_t *o = json_object();
+    for (struct attr a; attrs_next(&attrs, &a);)
+        json_object_setn_new(o, (const char *)a.name.p, a.name.n, json_of_bytes(a.value));
+    return o;
+}
+
 json_t *subject_client(const struct api_call *c, const struct inspect_session *s)
 {
     json_t *o = json_object();
@@ -84,6 +93,8 @@ json_t *subject_client(const struct api_call *c, const struct inspect_session *s
     json_put(o, "clean_start", json_boolean(s->clean_start));
     json_put(o, "expiry_interval", json_of_u64(s->expiry_s));
     json_put(o, "mountpoint", s->mountpoint_n ? json_of_bytes(inspect_session_mountpoint(s)) : json_null());
+    if (inspect_session_attrs(s).n)
+        json_put(o, "client_attrs", attrs_json(inspect_session_attrs(s)));
     json_put(o, "subscriptions_cnt", json_of_u64(s->subs_n));
     json_put(o, "inflight_cnt", json_of_u64(s->inflight));
     json_put(o, "awaiting_rel_cnt", json_of_u64(s->awaiting_rel));
@@ -151,6 +162,7 @@ const struct api_shape subject_client_shape = {
         API_MAY("expiry_interval", INT, "Seconds that the session outlives its connection"),
         {"mountpoint", API_STRING, API_NULLABLE, 0, 0, NULL, NULL,
          "What its topics begin with, unseen by it"},
+        API_MAY("client_attrs", OBJECT, "Its attributes by name, if it has any"),
         API_MAY("subscriptions_cnt", INT, "Subscriptions"),
         API_MAY("subscriptions_max", STRING_OR_INT, "Most there may be"),
         API_MAY("inflight_cnt", INT, "Messages sent and not acknowledged"),

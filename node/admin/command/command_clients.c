@@ -4,6 +4,7 @@
 #include "node/admin/kit/ask.h"
 #include "node/watch/sys.h"
 #include "proto/base/clock.h"
+#include "proto/topic/attrs.h"
 
 /* `clients` shows what its connection has to do with, `sessions` what is kept. Both name every session. */
 
@@ -61,6 +62,13 @@ static void put_client(struct text *out, const struct inspect_session *s)
                     s->version, inspect_session_listener(s), s->is_superuser ? "true" : "false",
                     (unsigned long long)s->recv_packets, (unsigned long long)s->recv_bytes,
                     (unsigned long long)s->send_packets, (unsigned long long)s->send_bytes);
+    struct bytes attrs = inspect_session_attrs(s);
+    for (struct attr a; attrs_next(&attrs, &a);) {
+        text_add(out, ", client_attrs.");
+        put_value(out, a.name);
+        text_add(out, "=");
+        put_value(out, a.value);
+    }
     text_add(out, ")\n");
 }
 

@@ -7,6 +7,8 @@
 #include "node/admin/kit/route.h"
 #include "node/admin/login/revoker.h"
 #include "node/admin/module.h"
+#include "node/core/access/client_attrs.h"
+#include "node/core/node.h"
 #include "node/io/access/authn.h"
 #include "node/io/access/authz.h"
 #include "proto/base/mem.h"
@@ -96,6 +98,32 @@ static const struct alarm_help jwt_alarms[] = {
     {0},
 };
 
+enum { ALARM_ATTRIBUTES_NEED_UPGRADE };
+static const struct alarm_help attrs_alarms[] = {
+    [ALARM_ATTRIBUTES_NEED_UPGRADE] =
+        {
+            "Authentication servers",
+            "attributes_need_upgrade",
+            LEVEL_CRITICAL,
+            "A listener with client_attrs or publisher_properties refuses all clients, because a node of the "
+            "cluster runs a release that would ignore these settings.",
+            "Upgrade all nodes, or remove the settings until then. Forget an old node that will not come "
+            "back.",
+        },
+    {0},
+};
+
+static void attrs_look(struct admin_env *env, uint64_t wall_ms)
+{
+    const struct settings *node = node_settings(env->conf.node);
+    bool refuses = false;
+    for (uint32_t i = 0; i < node->listeners_n; i++)
+        refuses |= listener_awaits_upgrade(env->conf.node, &node->listeners[i]);
+    if (refuses)
+        alarm_on(&env->alarms, wall_ms, &attrs_alarms[ALARM_ATTRIBUTES_NEED_UPGRADE], NULL,
+                 "A node of the cluster is too old for client_attrs and publisher_properties");
+}
+
 static void responses_look(struct admin_env *env, uint64_t wall_ms)
 {
     char why[HOOK_FAULT_N];
@@ -111,6 +139,7 @@ static void auth_tick(struct admin_env *env, uint64_t wall_ms)
 {
     const struct admin_conf *conf = &env->conf;
     responses_look(env, wall_ms);
+    attrs_look(env, wall_ms);
     if (authn_is_server_down(conf->authn))
         alarm_on(&env->alarms, wall_ms, &server_alarms[ALARM_AUTHENTICATION_SERVER], NULL,
                  "The server of authentication.http does not answer; the log says why");
@@ -143,7 +172,7 @@ const struct admin_module auth_module = {
     .commands = {commands_auth},
     .help_groups = {[HELP_ACCESS] = "auth"},
     .listings = auth_listings,
-    .alarms = {server_alarms, login_alarms, jwt_alarms},
+    .alarms = {server_alarms, login_alarms, jwt_alarms, attrs_alarms},
     .tick = auth_tick,
     .start = auth_start,
     .free = auth_free,

@@ -21,10 +21,10 @@ extern const struct command commands_clients[], commands_topics[], commands_shar
     "inflight_cnt "                                                                                   \
     "awaiting_rel_cnt"
 #define PRESENCE_FIELDS "clientid connected connected_at disconnected_at node session_node username "
-#define CLIENT_FIELDS                                                                                  \
-    PRESENCE_FIELDS                                                                                    \
-    "is_superuser ip_address port listener mountpoint proto_ver keepalive clean_start " SESSION_FIELDS \
-    " recv_msg_rate send_msg_rate recv_pkt recv_oct send_pkt send_oct"
+#define CLIENT_FIELDS                                                                    \
+    PRESENCE_FIELDS                                                                      \
+    "is_superuser ip_address port listener mountpoint client_attrs proto_ver keepalive " \
+    "clean_start " SESSION_FIELDS " recv_msg_rate send_msg_rate recv_pkt recv_oct send_pkt send_oct"
 
 static const struct ctl_listing client_listings[] = {
     {CTL_PAGES("clients", "list", "/clients", CTL_CLIENT_COLUMNS)},
