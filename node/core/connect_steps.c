@@ -6,12 +6,14 @@
 #include "node/core/access/gate.h"
 #include "node/core/access/gate_ask.h"
 #include "node/core/access/login_order.h"
+#include "node/core/access/tenant.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/publication.h"
 #include "node/core/roam/claim.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
+#include "proto/base/mem.h"
 #include "proto/base/tenant_id.h"
 
 #include <sodium.h>
@@ -101,8 +103,9 @@ static bool connect_begin(struct conn *c, struct connect *k, uint8_t *body, uint
     return code == RC_SUCCESS ? login_begin(c, k, body, n) : connect_refuse(c, code, text);
 }
 
-bool connect_with_id(struct conn *c, const struct connect *sent, struct bytes body, struct bytes id,
-                     bool (*step)(struct conn *c, struct connect *k, uint8_t *body, uint32_t n))
+/* Calls `step` with a copy of the CONNECT that has another client id. */
+static bool connect_with_id(struct conn *c, const struct connect *sent, struct bytes body, struct bytes id,
+                            bool (*step)(struct conn *c, struct connect *k, uint8_t *body, uint32_t n))
 {
     uint32_t n = body.n;
     c->is_id_assigned |= sent->client_id.n == 0;
@@ -153,6 +156,25 @@ struct connect connect_again(struct shard *sh, uint8_t *body, uint32_t n)
     CHECK(decode_connect(body, n, &k, &f));
     sh->connecting = k.client_id;
     return k;
+}
+
+static bool on_full_id(struct conn *c, struct connect *k, uint8_t *body, uint32_t n)
+{
+    return ban_stops(c, k) ? connect_refuse_banned(c) : connect_vetted(c, k, body, n);
+}
+
+bool connect_as_tenant(struct conn *c, const struct connect *sent, const uint8_t *body, uint32_t n)
+{
+    char assigned[CONNECT_ASSIGNED_MAX];
+    const struct bytes tenant = conn_tenant(c);
+    const struct bytes bare = sent->client_id.n ? sent->client_id : connect_id_assign(c->shard, assigned);
+    if (client_id_full_size(tenant, bare) > UINT16_MAX)
+        return connect_refuse(c, RC_CLIENT_ID_NOT_VALID, "The Client Identifier is too long");
+    uint8_t *full = mem_alloc(client_id_full_size(tenant, bare));
+    const bool go_on =
+        connect_with_id(c, sent, bytes_of(body, n), client_id_full(full, tenant, bare), on_full_id);
+    free(full);
+    return go_on;
 }
 
 bool connect_vetted(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n)

@@ -1,75 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/client_attrs.h"
 
-#include "node/auth/attr_templates.h"
-#include "node/auth/jwt.h"
 #include "node/core/access/gate_ident.h"
-#include "node/core/access/tenant.h"
-#include "node/core/access/vet.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "node/rights/identity.h"
 #include "proto/base/hash.h"
 
-static const char settings_changed[] =
+const char attrs_settings_changed[] =
     "The listener's client_attrs or publisher_properties have changed; connect again";
-
-/* ---- at the login ---- */
-
-static struct bytes admitted_name(const struct vet_ask *q, const struct vet_answer *a)
-{
-    return a->username ? bytes_str(a->username) : q->username;
-}
-
-/* A token in the place of a name is a secret. */
-static bool login_checks_name(const struct vet_ask *q, const struct vet_answer *a)
-{
-    const struct bytes name = admitted_name(q, a);
-    return a->verdict == VET_ACCEPT && !a->ignores_name && name.n && jwt_name_shown(name).p == name.p;
-}
-
-char *client_attrs_new(const struct vet_ask *q, const struct vet_answer *a)
-{
-    struct client_values v = {.login_values = bytes_str(a->login_values)};
-    if (login_checks_name(q, a))
-        v.username = admitted_name(q, a);
-    if (q->identity) {
-        v.cert_name = q->identity->cert_name;
-        v.cert_organization = identity_organization(q->identity);
-        v.cert_unit = identity_unit(q->identity);
-    }
-    return attr_templates_fill(bytes_str(q->settings->client_attrs), &v);
-}
-
-bool listener_awaits_upgrade(const struct node *n, const struct settings *listener)
-{
-    return listener_needs_attrs(listener) && peers_get(&n->peers.without_attrs);
-}
-
-static void answer_refuse(struct vet_answer *a, enum reason code, const char *text)
-{
-    a->verdict = VET_REFUSE;
-    a->code = code;
-    a->text = text;
-}
-
-void client_attrs_admit(struct conn *c, const struct vet_ask *q, struct vet_answer *a)
-{
-    if (c->settings->client_attrs)
-        conn_extra_get(c)->attrs = client_attrs_new(q, a);
-    a->credential.is_name_checked = c->settings->publisher_properties && login_checks_name(q, a);
-    if (conn_attrs_are_outdated(c))
-        answer_refuse(a, RC_SERVER_UNAVAILABLE, settings_changed);
-    else if (listener_awaits_upgrade(c->shard->node, c->settings))
-        answer_refuse(a, RC_SERVER_UNAVAILABLE,
-                      "A node of the cluster is too old for client_attrs and publisher_properties");
-    else if (c->settings->has_tenants && !conn_tenant(c).n)
-        answer_refuse(a, RC_NOT_AUTHORIZED, "This listener needs a tenant, and the login gives none");
-    else if (c->settings->has_tenants && !attr_value_is_level(conn_tenant(c)))
-        answer_refuse(a, RC_NOT_AUTHORIZED, "A tenant's name must not have /, + or #, or begin with $");
-}
-
-/* ---- reading ---- */
 
 struct bytes session_attrs(const struct session *s)
 {
@@ -144,11 +83,7 @@ bool conn_attrs_are_outdated(const struct conn *c)
     return !c->is_tunnel && listener_is_outdated(c->settings, c->shard->settings);
 }
 
-void conn_attrs_check(struct conn *c)
+bool listener_awaits_upgrade(const struct node *n, const struct settings *listener)
 {
-    if (!conn_attrs_are_outdated(c))
-        return;
-    COUNT(c->shard, AUTH_REVOKED);
-    conn_drop_will(c);
-    conn_close(c, RC_ADMINISTRATIVE_ACTION, settings_changed, CONN_END_KICKED);
+    return listener_needs_attrs(listener) && peers_get(&n->peers.without_attrs);
 }

@@ -2,20 +2,13 @@
 #ifndef COVEY_CORE_ACCESS_CLIENT_ATTRS_H
 #define COVEY_CORE_ACCESS_CLIENT_ATTRS_H
 
-/* A client's attributes (decision 115). Its login makes them from the listener's client_attrs, and they stay
- * fixed for the connection. Its session stores them, with a digest of that setting. */
+/* A client's attributes (decision 115). Its login (vet.h) makes them from the listener's client_attrs, and
+ * they stay fixed for the connection. Its session stores them, with a digest of that setting. */
 
 #include "node/core/conn.h"
 #include "proto/topic/placeholders.h"
 
 struct node;
-struct vet_answer;
-struct vet_ask;
-
-/* Returns the attributes of a client that this answer admits, from malloc(), or NULL. Any thread. */
-char *client_attrs_new(const struct vet_ask *q, const struct vet_answer *a);
-/* Gives c its attributes, or makes the answer a refusal. */
-void client_attrs_admit(struct conn *c, const struct vet_ask *q, struct vet_answer *a);
 
 static inline struct bytes conn_attrs(const struct conn *c)
 {
@@ -38,8 +31,7 @@ bool session_attrs_are_outdated(const struct session *s);
 bool listeners_attrs_differ(const struct settings *before, const struct settings *after);
 /* Returns true if one of these two keys of its listener has changed since c was accepted. */
 bool conn_attrs_are_outdated(const struct conn *c);
-/* Ends such a connection, without its will. */
-void conn_attrs_check(struct conn *c);
+extern const char attrs_settings_changed[]; /* the reason string for such a client */
 
 /* Returns true if a leader needs RPC_FEATURE_CLIENT_ATTRS for the listener's clients. */
 static inline bool listener_needs_attrs(const struct settings *listener)

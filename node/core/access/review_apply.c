@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/review_apply.h"
 
+#include "node/core/access/client_attrs.h"
 #include "node/core/access/gate_i.h"
 #include "node/core/access/vet.h"
 #include "node/core/conn.h"
@@ -66,6 +67,12 @@ static void conn_revoke(struct conn *c, const struct review *r)
     conn_drop_will(c);
     conn_close(c, r->code, r->refusal,
                r->code == RC_ADMINISTRATIVE_ACTION ? CONN_END_KICKED : CONN_END_EXPIRED);
+}
+
+void review_attrs_settings(struct conn *c)
+{
+    if (conn_attrs_are_outdated(c))
+        conn_revoke(c, &(struct review){.refusal = attrs_settings_changed, .code = RC_ADMINISTRATIVE_ACTION});
 }
 
 static void will_revoke(struct session *s)

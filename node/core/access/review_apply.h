@@ -14,5 +14,7 @@ void own_rights_set(struct session *s, const struct own_rights *rights);
 bool review_now(struct session *s);
 /* Applies the answer to r->session, if that is still there, and frees r. The session may end. */
 void review_end(struct review *r);
+/* Ends the connection if its listener has got other client_attrs or publisher_properties. */
+void review_attrs_settings(struct conn *c);
 
 #endif

@@ -191,7 +191,7 @@ static void lane_run(struct shard *sh, enum review_lane_id id)
         if (s && id == REVIEW_BANNED)
             ban_check(s->conn);
         else if (s && id == REVIEW_ATTRS)
-            conn_attrs_check(s->conn);
+            review_attrs_settings(s->conn);
         else if (s && id != REVIEW_LOCAL && v->changes.has_sources)
             sources_ask(s, id);
         else if (s)

@@ -8,14 +8,10 @@
 #include "proto/base/tenant_id.h"
 
 struct conn;
-struct connect;
 struct session;
 
 /* n is 0 before the login, and for a client without a tenant. */
 struct bytes conn_tenant(const struct conn *c);
-/* Goes on with connect_vetted(), with a copy of the CONNECT that has the full id. Returns false if the
- * connection is closing. */
-bool tenant_connect(struct conn *c, const struct connect *sent, const uint8_t *body, uint32_t n);
 /* Returns true if a client of an earlier release has chosen the prefix of tenants for this session's id. */
 bool session_predates_tenants(const struct session *s);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/vet.h"
+#include "node/auth/attr_templates.h"
 #include "node/core/access/client_attrs.h"
 #include "node/core/access/tenant.h"
 #include "node/core/clock/own_time.h"
@@ -11,6 +12,7 @@
 #include "node/core/access/enhanced.h"
 #include "node/core/access/parked.h"
 #include "node/core/shard_i.h"
+#include "node/rights/identity.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -159,6 +161,56 @@ void vet_login_name_keep(struct conn *c, const struct connect *k)
         conn_extra_get(c)->login_name = mem_dup(k->username.p, k->username.n);
 }
 
+static struct bytes admitted_name(const struct vet_ask *q, const struct vet_answer *a)
+{
+    return a->username ? bytes_str(a->username) : q->username;
+}
+
+/* A token in the place of a name is a secret. */
+static bool login_checks_name(const struct vet_ask *q, const struct vet_answer *a)
+{
+    const struct bytes name = admitted_name(q, a);
+    return a->verdict == VET_ACCEPT && !a->ignores_name && name.n && jwt_name_shown(name).p == name.p;
+}
+
+char *vet_attrs_new(const struct vet_ask *q, const struct vet_answer *a)
+{
+    struct client_values v = {.login_values = bytes_str(a->login_values)};
+    if (login_checks_name(q, a))
+        v.username = admitted_name(q, a);
+    if (q->identity) {
+        v.cert_name = q->identity->cert_name;
+        v.cert_organization = identity_organization(q->identity);
+        v.cert_unit = identity_unit(q->identity);
+    }
+    return attr_templates_fill(bytes_str(q->settings->client_attrs), &v);
+}
+
+static void answer_refuse(struct vet_answer *a, enum reason code, const char *text)
+{
+    a->verdict = VET_REFUSE;
+    a->code = code;
+    a->text = text;
+}
+
+/* Gives c its attributes, or makes the answer a refusal. */
+static void attrs_admit(struct conn *c, const struct connect *k, struct vet_answer *a)
+{
+    const struct vet_ask q = ask_of(c, k);
+    if (c->settings->client_attrs)
+        conn_extra_get(c)->attrs = vet_attrs_new(&q, a);
+    a->credential.is_name_checked = c->settings->publisher_properties && login_checks_name(&q, a);
+    if (conn_attrs_are_outdated(c))
+        answer_refuse(a, RC_SERVER_UNAVAILABLE, attrs_settings_changed);
+    else if (listener_awaits_upgrade(c->shard->node, c->settings))
+        answer_refuse(a, RC_SERVER_UNAVAILABLE,
+                      "A node of the cluster is too old for client_attrs and publisher_properties");
+    else if (c->settings->has_tenants && !conn_tenant(c).n)
+        answer_refuse(a, RC_NOT_AUTHORIZED, "This listener needs a tenant, and the login gives none");
+    else if (c->settings->has_tenants && !attr_value_is_level(conn_tenant(c)))
+        answer_refuse(a, RC_NOT_AUTHORIZED, "A tenant's name must not have /, + or #, or begin with $");
+}
+
 bool vet_take(struct conn *c, struct connect *k, uint8_t *body, uint32_t n, struct vet_answer *a)
 {
     if (a->verdict == VET_NEXT)
@@ -174,10 +226,8 @@ bool vet_take(struct conn *c, struct connect *k, uint8_t *body, uint32_t n, stru
         a->code = RC_SERVER_UNAVAILABLE;
         a->text = "This node is still fetching the ACL of its cluster; try again";
     }
-    if (a->verdict != VET_REFUSE) {
-        const struct vet_ask ask = ask_of(c, k);
-        client_attrs_admit(c, &ask, a);
-    }
+    if (a->verdict != VET_REFUSE)
+        attrs_admit(c, k, a);
     vet_note(c, k->client_id, k->username, a);
     if (a->verdict == VET_REFUSE) {
         vet_answer_fini(a);
@@ -192,7 +242,7 @@ bool vet_take(struct conn *c, struct connect *k, uint8_t *body, uint32_t n, stru
     credential_take(c, k, a);
     c->is_superuser = (a->verdict == VET_ACCEPT && a->is_superuser) || c->settings->is_internal;
     if (c->settings->has_tenants)
-        return tenant_connect(c, k, body, n);
+        return connect_as_tenant(c, k, body, n);
     if (c->username && ban_stops(c, k))
         return connect_refuse_banned(c);
     return connect_vetted(c, k, body, n);

@@ -67,6 +67,8 @@ struct vet_answer {
 };
 /* Drops what is the receiver's. */
 void vet_answer_fini(struct vet_answer *a);
+/* Returns the attributes of a client that this answer admits, from malloc(), or NULL. Any thread. */
+char *vet_attrs_new(const struct vet_ask *q, const struct vet_answer *a);
 
 /* The method of enhanced authentication (MQTT 5.0 section 4.12), under VET_PASSWORD_FILE. */
 #define VET_SCRAM "SCRAM-SHA-256"

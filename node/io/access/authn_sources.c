@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/access/authn_sources.h"
 
-#include "node/core/access/client_attrs.h"
 #include "node/io/access/credentials.h"
 #include "node/io/access/hasher.h"
 #include "node/io/access/remember.h"
@@ -167,7 +166,7 @@ enum vet_verdict authn_sources_rights(struct source_set *set, const struct vet_a
     if (out->username)
         i.lookup.login.v[LOGIN_USERNAME] = bytes_str(out->username);
     out->verdict = v;
-    char *attrs = client_attrs_new(q, out);
+    char *attrs = vet_attrs_new(q, out);
     i.lookup.login.v[LOGIN_ATTRS] = bytes_str(attrs);
     enum lookup_result result = inquiry_rights(&i, home, &rights);
     if (result == LOOKUP_OK)
