@@ -115,13 +115,23 @@ static void dry_run_answer(struct api_call *c, const struct setting_change *s)
                         "not_counted", s->cost.not_counted));
 }
 
-/* A node of an earlier release would leave such a setting out, and delete the messages that wait for it. */
+/* Returns true if the change sets the key with this last part, alone or in a listener's section. */
+static bool sets_key(const struct setting_change *s, const json_t *section, const char *name)
+{
+    const char *dot = strrchr(s->key, '.');
+    return section ? json_object_get(section, name) != NULL : s->is_set && dot && strcmp(dot + 1, name) == 0;
+}
+
+/* A node of an earlier release would leave such a setting out. It would delete the messages that wait for it,
+ * or admit clients without their tenant. */
 static bool needs_this_release(const struct setting_change *s)
 {
     json_t *section = setting_section_masked(s->state);
     const enum section_kind kind = setting_section_kind(s->key);
     const bool is_new =
-        section && (kind == SECTION_GROUP || (kind == SECTION_BRIDGE && json_object_get(section, "paused")));
+        sets_key(s, section, "client_attrs") || sets_key(s, section, "publisher_properties") ||
+        (section &&
+         (kind == SECTION_GROUP || (kind == SECTION_BRIDGE && json_object_get(section, "paused"))));
     json_decref(section);
     return is_new;
 }
