@@ -131,7 +131,7 @@
         "how long Covey caches a verdict of the ACL",                                                        \
         "There is seldom a reason: a changed ACL counts at once.", "10m"),                                    \
     HOOK_KEYS("authorization.http.", authorization.http,                                                     \
-              "URL of your server that Covey asks about what the ACL does not decide; it may contain ${clientid}, ${username}, ${peerhost}, ${cert_common_name}, ${topic}, ${action}, ${access}, ${qos}, ${retain} and ${mountpoint}; empty: none is asked", \
+              "URL of your server that Covey asks about what the ACL does not decide; it may contain ${clientid}, ${username}, ${peerhost}, ${cert_common_name}, ${topic}, ${action}, ${access}, ${qos}, ${retain}, ${mountpoint} and ${client_attrs.NAME}; empty: none is asked", \
               "Set it when a database or another service knows who may do what.",                            \
               "https://auth.example.com/mqtt/acl",                                                           \
               "{\"clientid\":\"${clientid}\",\"username\":\"${username}\",\"topic\":\"${topic}\",\"action\":\"${action}\"}", \

@@ -19,7 +19,7 @@ export interface Card {
 
 // The first card that matches has the key.
 export const CARDS: Card[] = [
-  { name: "messages", subject: "mqtt", keys: /^mqtt\.(max_packet_size|max_qos_allowed|upgrade_qos|max_topic_)/ },
+  { name: "messages", subject: "mqtt", keys: /^mqtt\.(max_packet_size|max_qos_allowed|upgrade_qos|max_topic_|publisher_)/ },
   { name: "subscriptions", subject: "mqtt", keys: /^mqtt\.(\w+_subscription(_strategy)?|ignore_loop_deliver)$/ },
   { name: "expiry", subject: "sessions", keys: /^mqtt\.\w*_expiry/ },
   { name: "queue", subject: "sessions", keys: /^mqtt\.(max_)?mqueue_/ },
@@ -31,7 +31,7 @@ export const CARDS: Card[] = [
   { name: "address", subject: "limits", keys: /^limits\./ },
   { name: "overload", subject: "limits", keys: /^overload_protection\./ },
   { name: "retained", subject: "retained", keys: /^(retainer\.|mqtt\.retain_)/ },
-  { name: "logins", subject: "access", keys: /^(mqtt\.(allow_anonymous|use_username)|authentication\.(?!jwt\.|http\.|built_in_))/, links: { users: "/devices/users", logins: "/devices/logins" } },
+  { name: "logins", subject: "access", keys: /^(mqtt\.(allow_anonymous|use_username|client_attrs)|authentication\.(?!jwt\.|http\.|built_in_))/, links: { users: "/devices/users", logins: "/devices/logins" } },
   { name: "acl", subject: "access", keys: /^authorization\.(?!http\.|built_in_)/, links: { acl: "/devices/rules" } },
   { name: "flapping", subject: "access", keys: /^flapping_detect\./ },
   { name: "log", subject: "log", keys: /^log\./ },
