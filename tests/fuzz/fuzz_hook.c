@@ -6,6 +6,8 @@
 #include "node/auth/hook_dialect.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
+#include "proto/topic/attrs.h"
 #include "proto/topic/utf8.h"
 
 #include <jansson.h>
@@ -29,13 +31,27 @@ static struct bytes take(struct bytes *in)
 
 static struct hook_values values_take(struct bytes *in)
 {
-    struct hook_values v;
+    struct hook_values v = {.attrs = bytes_str("a\t\"&=\\\n")};
     struct bytes *all[VALUES] = {&v.client_id, &v.username,   &v.peerhost, &v.cert_common_name,
                                  &v.password,  &v.topic,      &v.action,   &v.qos,
                                  &v.retain,    &v.mountpoint, &v.access};
     for (unsigned i = 0; i < VALUES; i++)
         *all[i] = take(in);
+    while (client_id_tenant(v.client_id).n) /* a request never has the prefix */
+        v.client_id = client_id_bare(v.client_id);
     return v;
+}
+
+static const struct bytes *attr_named(const struct hook_values *v, const char *text, size_t *n)
+{
+    static const char lead[] = "${client_attrs.";
+    static struct bytes value;
+    if (strncmp(text, lead, sizeof lead - 1) != 0 || !strchr(text, '}'))
+        return NULL;
+    *n = strcspn(text, "}") + 1;
+    const struct bytes name = bytes_of(text + sizeof lead - 1, *n - sizeof lead);
+    value = attrs_find(v->attrs, name);
+    return attr_name_is_valid(name) ? &value : NULL;
 }
 
 /* The value of the placeholder that begins at text, whose length is *n; NULL: none does. */
@@ -57,7 +73,7 @@ static const struct bytes *named(const struct hook_values *v, const char *text, 
         if (text[0] == '$' && text[1] == '{' && strncmp(text + 2, all[i].name, *n - 2) == 0)
             return all[i].value;
     }
-    return NULL;
+    return attr_named(v, text, n);
 }
 
 static uint8_t hex(char c)

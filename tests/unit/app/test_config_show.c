@@ -304,6 +304,11 @@ static void trees_are_valid(void)
         size_t section_n = strcspn(key->path, ".");
         if (!(key->flags & CONFIG_F_TREE))
             continue;
+        if (config_key_is_named(key)) {
+            fprintf(out, "%.*sdefault%s: %s\n", (int)strcspn(key->path, "<"), key->path,
+                    strchr(key->path, '>') + 1, key->example);
+            continue;
+        }
         if (!strchr(key->path, '.')) {
             fprintf(out, "%s: %s\n", key->path, key->example);
             continue;

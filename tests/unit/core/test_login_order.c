@@ -84,6 +84,26 @@ static void the_later_one_ends_the_earlier_login(void **state)
     both_check(b, c, CONN_END_REFUSED, CONN_END_NONE);
 }
 
+static void only_logins_of_one_tenant_compete(void **state)
+{
+    (void)state;
+    for (unsigned is_same = 0; is_same < 2; is_same++) {
+        struct client c[2];
+        struct broker *b = both_waiting(c, 0);
+        b->settings.client_attrs = "tenant\t${username}\n";
+        b->settings.mountpoint = "${client_attrs.tenant}/";
+        b->settings.has_tenants = true;
+        client_lose(&c[1]); /* it comes again later, since logins without a tenant are ordered by time */
+        broker_wait(b, 1);
+        asked_n = 1;
+        client_open(b, &c[1], &how);
+        vet_on_answer(b->sh, &(struct vet_answer){.token = tokens[1], .username = mem_text("acme")});
+        vet_on_answer(
+            b->sh, &(struct vet_answer){.token = tokens[0], .username = mem_text(is_same ? "acme" : "beta")});
+        both_check(b, c, is_same ? CONN_END_REFUSED : CONN_END_NONE, CONN_END_NONE);
+    }
+}
+
 static void the_earlier_one_does_not_wait_for_the_later_login(void **state)
 {
     struct client c[2];
@@ -118,6 +138,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_later_one_ends_the_earlier_login),
+        cmocka_unit_test(only_logins_of_one_tenant_compete),
         cmocka_unit_test(the_earlier_one_does_not_wait_for_the_later_login),
         cmocka_unit_test(the_earlier_one_waits_for_the_claim_of_the_later_one),
     };
