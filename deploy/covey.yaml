@@ -123,6 +123,19 @@ listeners:
       # Value: true or false, or auto (reload)
       #use_username_as_clientid: auto
 
+      # Attributes that a login gives to the listener's clients; auto is mqtt.client_attrs. Set it
+      # to {} for a listener of back ends that see all tenants.
+      # Value: a map of at most 8 names and their values, or auto (reload)
+      # Example: {site: "${jwt.site}"}
+      #client_attrs: auto
+
+      # User properties that Covey sets in the messages of the listener's clients; auto is
+      # mqtt.publisher_properties. Set it only for clients that you trust, since they can send any
+      # property that it does not name.
+      # Value: a map of at most 8 names and their values, or auto (reload)
+      # Example: {from: "${username}"}
+      #publisher_properties: auto
+
       # Methods that check the listener's clients, in their order: certificate, psk, jwt,
       # password_file, built_in_database, user_sources, http, plugins; auto: all that are
       # configured. Set it when the clients of this listener prove who they are in another way than
@@ -191,6 +204,8 @@ listeners:
       #mountpoint: ""
       #allow_anonymous: auto
       #use_username_as_clientid: auto
+      #client_attrs: auto
+      #publisher_properties: auto
       #authentication: [auto]
       #password_file: ""
       #stopped: false
@@ -315,6 +330,8 @@ listeners:
       #mountpoint: ""
       #allow_anonymous: auto
       #use_username_as_clientid: auto
+      #client_attrs: auto
+      #publisher_properties: auto
       #authentication: [auto]
       #password_file: ""
       #stopped: false
@@ -367,6 +384,8 @@ listeners:
       #mountpoint: ""
       #allow_anonymous: auto
       #use_username_as_clientid: auto
+      #client_attrs: auto
+      #publisher_properties: auto
       #authentication: [auto]
       #password_file: ""
       #stopped: false
@@ -433,6 +452,8 @@ listeners:
       #mountpoint: ""
       #allow_anonymous: auto
       #use_username_as_clientid: auto
+      #client_attrs: auto
+      #publisher_properties: auto
       #authentication: [auto]
       #password_file: ""
       #stopped: false
@@ -466,6 +487,22 @@ mqtt:
   # user has one device, and the ACL relies on the client id.
   # Value: true or false (reload)
   #use_username_as_clientid: false
+
+  # Attributes that a login gives to each client, from ${username}, ${username_domain},
+  # ${jwt.CLAIM}, ${login.NAME}, ${cert_common_name}, ${cert_organization} or ${cert_unit}; the
+  # attribute tenant gives each tenant its own topics and client ids; empty: none. Set it to use
+  # ${client_attrs.NAME} in ACLs and mountpoints. A change disconnects the clients.
+  # Value: a map of at most 8 names and their values (reload)
+  # Example: {site: "${jwt.site}"}
+  #client_attrs: ""
+
+  # User properties that Covey sets in each message and will, in place of the client's own of these
+  # names, from ${username}, ${clientid}, ${peerhost}, ${cert_common_name} and ${client_attrs.NAME};
+  # empty: none. Set it when subscribers must know who has published a message. A change disconnects
+  # the clients.
+  # Value: a map of at most 8 names and their values (reload)
+  # Example: {from: "${username}"}
+  #publisher_properties: ""
 
   # Most levels of a topic or a topic filter; a/b/c has three. Lower it to refuse topics that cannot
   # be yours.
@@ -950,8 +987,8 @@ authorization:
   http:
     # URL of your server that Covey asks about what the ACL does not decide; it may contain
     # ${clientid}, ${username}, ${peerhost}, ${cert_common_name}, ${topic}, ${action}, ${access},
-    # ${qos}, ${retain} and ${mountpoint}; empty: none is asked. Set it when a database or another
-    # service knows who may do what.
+    # ${qos}, ${retain}, ${mountpoint} and ${client_attrs.NAME}; empty: none is asked. Set it when a
+    # database or another service knows who may do what.
     # Value: a text of one line (reload)
     # Example: https://auth.example.com/mqtt/acl
     #url: ""
