@@ -132,6 +132,14 @@
     X(LIMIT_ADDRESS_CONN_RATE, "limits.address.max_conn_rate")           \
     X(LIMIT_ADDRESS_MESSAGES_RATE, "limits.address.messages_rate")       \
     X(LIMIT_ADDRESS_BYTES_RATE, "limits.address.bytes_rate")             \
+    X(LIMIT_TENANT_CONNECTIONS, "limits.tenant.max_connections")         \
+    X(LIMIT_TENANT_SUBSCRIPTIONS, "limits.tenant.max_subscriptions")     \
+    X(LIMIT_TENANT_RETAINED_BYTES, "limits.tenant.max_retained_bytes")   \
+    X(LIMIT_TENANT_QUEUED_BYTES, "limits.tenant.max_queued_bytes")       \
+    X(LIMIT_TENANT_BACKLOG_BYTES, "limits.tenant.max_backlog_bytes")     \
+    X(LIMIT_TENANT_CONN_RATE, "limits.tenant.max_conn_rate")             \
+    X(LIMIT_TENANT_MESSAGES_RATE, "limits.tenant.messages_rate")         \
+    X(LIMIT_TENANT_BYTES_RATE, "limits.tenant.bytes_rate")               \
     X(CLIENT_FAULTS, "client.faults")                                    \
     X(FAULT_MALFORMED, "client.faults.malformed")                        \
     X(FAULT_PROTOCOL, "client.faults.protocol_error")                    \

@@ -76,14 +76,14 @@ struct overload_limits {
     uint64_t cooldown_ms;
 };
 
-/* Limits for a user or an address, see node/limits/limits.h. */
-enum limit_scope { LIMIT_USER, LIMIT_ADDRESS, LIMIT_SCOPES };
+/* Limits for a user, an address or a tenant, see node/limits/limits.h. */
+enum limit_scope { LIMIT_USER, LIMIT_ADDRESS, LIMIT_TENANT, LIMIT_SCOPES };
 enum limit {
     LIMIT_CONNECTIONS,
     LIMIT_SUBSCRIPTIONS,
     LIMIT_RETAINED_BYTES,
     LIMIT_QUEUED_BYTES,
-    LIMIT_BACKLOG_BYTES,      /* of a user */
+    LIMIT_BACKLOG_BYTES,      /* of a user or a tenant */
     LIMIT_KEPT_SUBSCRIPTIONS, /* has no key, see node/limits/sessions.h */
     LIMIT_CONN_RATE,
     LIMIT_MESSAGES_RATE,
@@ -96,11 +96,15 @@ struct limit_settings {
     bool is_on; /* one of max is set */
     uint32_t except_n;
     union {
-        const char *const *users;
+        const char *const *names;
         const struct ip_net *nets;
     } except;
     uint64_t max[LIMITS]; /* 0: no limit */
 };
+static inline bool limits_are_on(const struct limit_settings limits[LIMIT_SCOPES])
+{
+    return limits[LIMIT_USER].is_on || limits[LIMIT_ADDRESS].is_on || limits[LIMIT_TENANT].is_on;
+}
 
 /* The methods that check a client, in the order in which they are asked. */
 enum vet_step {

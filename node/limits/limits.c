@@ -32,8 +32,9 @@ static const struct {
     enum counter counter;
     const char *text;
 } limit_refusals[LIMIT_SCOPES][LIMITS] = {
-    SCOPE_REACHED(USER, "user"), SCOPE_REACHED(ADDRESS, "address"),
-    REACHED(USER, BACKLOG_BYTES, "The backlogs of the user are full (limits.user.max_backlog_bytes)")};
+    SCOPE_REACHED(USER, "user"), SCOPE_REACHED(ADDRESS, "address"), SCOPE_REACHED(TENANT, "tenant"),
+    REACHED(USER, BACKLOG_BYTES, "The backlogs of the user are full (limits.user.max_backlog_bytes)"),
+    REACHED(TENANT, BACKLOG_BYTES, "The backlogs of the tenant are full (limits.tenant.max_backlog_bytes)")};
 
 const char *limits_reached(struct shard *sh, enum limit_scope scope, enum limit limit, struct bytes who)
 {
@@ -52,18 +53,40 @@ const char *limits_reached_by(struct session *s, enum limit_scope scope, enum li
     return text;
 }
 
-/* ---- users and addresses -------------------------------------------------------------------------- */
+/* ---- users, tenants and addresses ----------------------------------------------------------------- */
+
+static bool name_is_limited(const struct shard *sh, enum limit_scope scope, struct bytes name)
+{
+    const struct limit_settings *set = &sh->settings->limits[scope];
+    for (uint32_t i = 0; i < set->except_n; i++)
+        if (bytes_eq(name, bytes_str(set->except.names[i])))
+            return false;
+    return set->is_on && name.n;
+}
 
 struct usage *limits_user_open_uncached(struct shard *sh, struct bytes name, struct user_slot *slot)
 {
-    const struct limit_settings *set = &sh->settings->limits[LIMIT_USER];
-    for (uint32_t i = 0; i < set->except_n; i++)
-        if (bytes_eq(name, bytes_str(set->except.users[i])))
-            return NULL;
+    if (!name_is_limited(sh, LIMIT_USER, name))
+        return NULL;
     struct usage *u = usage_open(&limits_of(sh)->usage, LIMIT_USER, usage_key_of_name(name));
-    usage_name_set(u, name);
+    usage_name_set(u, bytes_str(""), name);
     user_slot_set(slot, name, u);
     return u;
+}
+
+struct payers limits_tenant_open(struct shard *sh, struct bytes tenant, struct bytes username)
+{
+    struct usage_table *table = &limits_of(sh)->usage;
+    struct payers p = {0};
+    if (name_is_limited(sh, LIMIT_TENANT, tenant)) {
+        p.of[LIMIT_TENANT] = usage_open(table, LIMIT_TENANT, usage_key_of_name(tenant));
+        usage_name_set(p.of[LIMIT_TENANT], bytes_str(""), tenant);
+    }
+    if (name_is_limited(sh, LIMIT_USER, username)) {
+        p.of[LIMIT_USER] = usage_open(table, LIMIT_USER, usage_key_of_tenant_user(tenant, username));
+        usage_name_set(p.of[LIMIT_USER], tenant, username);
+    }
+    return p;
 }
 
 static inline __attribute__((always_inline)) struct usage *ip_open(struct shard *sh, const uint8_t ip[16])
@@ -123,9 +146,10 @@ void limits_address_leave(struct usage *u)
 enum limit_scope payers_try_add(const struct shard *sh, const struct payers *p, enum limit gauge,
                                 const uint64_t n[LIMIT_SCOPES])
 {
+    const enum limit limit = gauge == LIMIT_KEPT_SUBSCRIPTIONS ? LIMIT_SUBSCRIPTIONS : gauge;
     for (enum limit_scope scope = 0; scope < LIMIT_SCOPES; scope++) {
         if (!p->of[scope] || !n[scope] ||
-            usage_try_add(p->of[scope], gauge, n[scope], limits_max(sh, scope, gauge)))
+            usage_try_add(p->of[scope], gauge, n[scope], limits_max(sh, scope, limit)))
             continue;
         for (enum limit_scope before = 0; before < scope; before++)
             usage_add(p->of[before], gauge, -(int64_t)n[before]);
@@ -184,7 +208,7 @@ static void on_settings(struct shard *sh, const struct told_settings *t)
 {
     struct limits_shard *ls = limits_shard_of(sh);
     ls->generation++;
-    ls->was_on |= sh->settings->limits[LIMIT_USER].is_on || sh->settings->limits[LIMIT_ADDRESS].is_on;
+    ls->was_on |= limits_are_on(sh->settings->limits);
     user_cache_clear(ls->cache); /* the exceptions may have changed */
     if (sh->settings->limits[LIMIT_USER].is_on && !ls->cache) {
         ls->cache = mem_zalloc(sizeof *ls->cache);

@@ -2,9 +2,9 @@
 #ifndef COVEY_LIMITS_LIMITS_H
 #define COVEY_LIMITS_LIMITS_H
 
-/* Limits for a user and for an address (struct limit_settings), over all of their clients on all workers and
- * nodes. usage.h has the counts, sessions.h and owners.h enforce the limits at the core's hooks, and
- * report.h exchanges counts between nodes. While no limit is set, no hook on a packet's path is used. */
+/* Limits for a user, an address and a tenant (struct limit_settings), over all of their clients on all
+ * workers and nodes. usage.h has the counts, sessions.h and owners.h enforce the limits at the core's hooks,
+ * and report.h exchanges counts between nodes. While no limit is set, no hook on a packet's path is used. */
 
 #include "proto/base/err.h"
 

@@ -18,7 +18,7 @@ struct limits {
     uint64_t owners_n;                                 /* atomic */
 };
 
-/* The user and the address that something counts for; NULL: there is none, or it has no limits. */
+/* The user, address and tenant that something counts for; NULL: there is none, or it has no limits. */
 struct payers {
     struct usage *of[LIMIT_SCOPES];
 };
@@ -65,7 +65,8 @@ static inline uint64_t limits_max(const struct shard *sh, enum limit_scope scope
 }
 static inline bool limits_has(const struct shard *sh, enum limit limit)
 {
-    return limits_max(sh, LIMIT_USER, limit) || limits_max(sh, LIMIT_ADDRESS, limit);
+    return limits_max(sh, LIMIT_USER, limit) || limits_max(sh, LIMIT_ADDRESS, limit) ||
+           limits_max(sh, LIMIT_TENANT, limit);
 }
 
 /* A reference to the usage of a user or an address; NULL: no limit applies to it. name may be empty. */
@@ -80,6 +81,16 @@ static inline __attribute__((always_inline)) struct usage *limits_user_open(stru
     if (bytes_eq(bytes_of(slot->name, slot->name_n), name))
         return usage_ref(slot->usage);
     return limits_user_open_uncached(sh, name, slot);
+}
+
+/* Returns references to the usage of a tenant, and of its user, who counts separately in each tenant. */
+struct payers limits_tenant_open(struct shard *sh, struct bytes tenant, struct bytes username);
+/* Returns the payers of a client, without its address. Both names may be empty. */
+static inline __attribute__((always_inline)) struct payers
+limits_names_open(struct shard *sh, struct bytes tenant, struct bytes username)
+{
+    return tenant.n ? limits_tenant_open(sh, tenant, username)
+                    : (struct payers){.of[LIMIT_USER] = limits_user_open(sh, username)};
 }
 
 /* Counts and logs that a limit has acted on `who`, a client id or an address. Returns a static sentence that
@@ -112,6 +123,11 @@ limits_connection_add(const struct shard *sh, enum limit_scope scope, struct usa
 /* Adds n[scope] to a gauge of each payer, or of none. Returns LIMIT_SCOPES, or the scope that has no room. */
 enum limit_scope payers_try_add(const struct shard *sh, const struct payers *p, enum limit gauge,
                                 const uint64_t n[LIMIT_SCOPES]);
+static inline enum limit_scope payers_try_add_each(const struct shard *sh, const struct payers *p,
+                                                   enum limit gauge, uint64_t n)
+{
+    return payers_try_add(sh, p, gauge, (const uint64_t[LIMIT_SCOPES]){n, n, n});
+}
 
 static inline void payers_add(const struct payers *p, enum limit gauge, int64_t n)
 {
@@ -120,7 +136,8 @@ static inline void payers_add(const struct payers *p, enum limit gauge, int64_t 
 }
 static inline struct payers payers_ref(const struct payers *p)
 {
-    return (struct payers){{usage_ref(p->of[LIMIT_USER]), usage_ref(p->of[LIMIT_ADDRESS])}};
+    return (struct payers){
+        {usage_ref(p->of[LIMIT_USER]), usage_ref(p->of[LIMIT_ADDRESS]), usage_ref(p->of[LIMIT_TENANT])}};
 }
 static inline void payers_unref(const struct payers *p)
 {

@@ -21,7 +21,8 @@ enum {
     PREFIX_N = sizeof prefix - 1,
     RECORD_KEY_N = PREFIX_N + 8,
     IDENTITY_N = 16, /* created and origin */
-    RECORD_HEAD_N = IDENTITY_N + 8 + 1 + LIMIT_SCOPES * 9,
+    GAUGES_AT = IDENTITY_N + 8,
+    HAS_TENANT = 0x80,           /* in the stored gauges */
     MESSAGE_OVERHEAD_BYTES = 64, /* so that tiny messages are not free */
     SWEEP_RECORDS = 1000,        /* a tick checks whole stripes until it has seen so many records */
 };
@@ -129,15 +130,26 @@ static uint8_t *identity_put(uint8_t *p, const struct owner_record *r)
     return be64_put(be64_put(p, r->created_ms), r->origin);
 }
 
+static unsigned stored_scopes(uint8_t gauges)
+{
+    return gauges & HAS_TENANT ? LIMIT_SCOPES : LIMIT_TENANT;
+}
+
+static uint32_t stored_head_size(uint8_t gauges)
+{
+    return GAUGES_AT + 1 + stored_scopes(gauges) * 9;
+}
+
 /* The record goes into the batch of its message: both are stored, or neither. */
 static void stored_put(struct shard *sh, const struct owner_record *r)
 {
     uint8_t key[RECORD_KEY_N];
+    const uint8_t gauges = (uint8_t)(r->gauges | (r->payers.of[LIMIT_TENANT] ? HAS_TENANT : 0));
     uint8_t *p = store_batch_reserve(&sh->persist.ops, STORE_META, stored_key(key, r->topic),
-                                     RECORD_HEAD_N + r->key_n);
+                                     stored_head_size(gauges) + r->key_n);
     p = be64_put(identity_put(p, r), r->bytes);
-    *p++ = r->gauges;
-    for (unsigned scope = 0; scope < LIMIT_SCOPES; scope++) {
+    *p++ = gauges;
+    for (unsigned scope = 0; scope < stored_scopes(gauges); scope++) {
         *p++ = r->payers.of[scope] != NULL;
         p = be64_put(p, r->payers.of[scope] ? r->payers.of[scope]->key : 0);
     }
@@ -170,13 +182,14 @@ static bool is_message_gone(struct shard *sh, const struct owner_record *r)
 static void stored_take(struct shard *sh, uint64_t topic, struct bytes value)
 {
     struct limits *l = limits_of(sh);
-    struct owner_record *r = record_new(topic, bytes_of(value.p + RECORD_HEAD_N, value.n - RECORD_HEAD_N));
-    const uint8_t *p = value.p + IDENTITY_N + 8;
-    r->gauges = *p++;
+    const uint8_t gauges = value.p[GAUGES_AT], *p = value.p + GAUGES_AT + 1;
+    const uint32_t head_n = stored_head_size(gauges);
+    struct owner_record *r = record_new(topic, bytes_of(value.p + head_n, value.n - head_n));
+    r->gauges = gauges & (AS_RETAINED | AS_QUEUED);
     r->created_ms = be64_get(value.p);
     r->origin = be64_get(value.p + 8);
     r->bytes = be64_get(value.p + IDENTITY_N);
-    for (enum limit_scope scope = 0; scope < LIMIT_SCOPES; scope++, p += 9)
+    for (enum limit_scope scope = 0; scope < stored_scopes(gauges); scope++, p += 9)
         r->payers.of[scope] = *p ? usage_open(&l->usage, scope, be64_get(p + 1)) : NULL;
     if (r->gauges & AS_QUEUED && is_message_gone(sh, r)) /* published, and not swept before the stop */
         r->bytes = 0;
@@ -191,7 +204,8 @@ enum err owners_load(struct shard *sh)
     if (e != OK)
         return e;
     while (store_walk_next(&w)) /* the message of a damaged record counts for nobody */
-        if (w.result == OK && w.key.n == RECORD_KEY_N && w.value.n > RECORD_HEAD_N)
+        if (w.result == OK && w.key.n == RECORD_KEY_N && w.value.n > GAUGES_AT &&
+            w.value.n > stored_head_size(w.value.p[GAUGES_AT]))
             stored_take(sh, be64_get(w.key.p + PREFIX_N), w.value);
     store_read_end(sh->reader);
     return OK;
@@ -236,7 +250,7 @@ static struct owner_record *record_of(struct shard *sh, const struct publication
         usage_unref(payers.of[scope]);
         payers.of[scope] = NULL;
     }
-    if (!payers.of[LIMIT_USER] && !payers.of[LIMIT_ADDRESS])
+    if (!payers.of[LIMIT_USER] && !payers.of[LIMIT_ADDRESS] && !payers.of[LIMIT_TENANT])
         return NULL;
     struct owner_record *r = record_new(topic, key);
     r->payers = payers;
@@ -290,12 +304,11 @@ static enum answer on_retain(struct shard *sh, struct told_retain *t)
 /* Counts the bytes of a delayed message. Returns NULL, or the text of the limit that has no room for them. */
 static const char *delayed_reserve(struct session *by, const struct owner_record *r)
 {
-    const uint64_t bytes[LIMIT_SCOPES] = {r->bytes, r->bytes};
-    enum limit_scope full = payers_try_add(by->shard, &r->payers, LIMIT_QUEUED_BYTES, bytes);
+    enum limit_scope full = payers_try_add_each(by->shard, &r->payers, LIMIT_QUEUED_BYTES, r->bytes);
     if (full != LIMIT_SCOPES)
         return limits_reached_by(by, full, LIMIT_QUEUED_BYTES);
     if (r->gauges & AS_RETAINED)
-        full = payers_try_add(by->shard, &r->payers, LIMIT_RETAINED_BYTES, bytes);
+        full = payers_try_add_each(by->shard, &r->payers, LIMIT_RETAINED_BYTES, r->bytes);
     if (full == LIMIT_SCOPES)
         return NULL;
     payers_add(&r->payers, LIMIT_QUEUED_BYTES, -(int64_t)r->bytes);

@@ -9,6 +9,8 @@
  *     value  be64 created | be64 origin | be64 bytes | u8 gauges | for each scope: u8 present, be64 key |
  *            key of the message
  *
+ * The tenant's scope is there only if the highest bit of `gauges` is set.
+ *
  * `created` and `origin` identify a retained message. A delayed message counts as queued bytes, and with the
  * retain flag as retained bytes too; when it is due, the retained message inherits its payers. A sweep drops
  * the records of messages that have expired, or that an operator or another node has deleted or replaced. */

@@ -26,13 +26,14 @@ static size_t column_offset(enum limit limit)
 struct writing {
     uint8_t *p;
     size_t n, cap, row_n;
+    bool has_tenants;
 };
 
 static void row_write(void *arg, const struct usage *u)
 {
     struct writing *w = arg;
     uint64_t any = 0;
-    if (w->n >= (size_t)LIMITS_REPORT_ROWS_MAX * w->row_n)
+    if (w->n >= (size_t)LIMITS_REPORT_ROWS_MAX * w->row_n || (u->scope == LIMIT_TENANT && !w->has_tenants))
         return;
     if (w->n + w->row_n > w->cap) {
         w->cap *= 2;
@@ -52,7 +53,8 @@ static void row_write(void *arg, const struct usage *u)
 
 uint8_t *limits_report_write(struct limits *l, int64_t version, size_t *n)
 {
-    struct writing w = {.n = MAGIC_N, .cap = 4096, .row_n = version < 2 ? ROW_1_N : ROW_2_N};
+    struct writing w = {
+        .n = MAGIC_N, .cap = 4096, .row_n = version < 2 ? ROW_1_N : ROW_2_N, .has_tenants = version >= 3};
     w.p = mem_alloc(w.cap);
     memcpy(w.p, version < 2 ? "USG1" : "USG2", MAGIC_N);
     usage_table_each(&l->usage, row_write, &w);

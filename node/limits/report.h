@@ -2,12 +2,13 @@
 #ifndef COVEY_LIMITS_REPORT_H
 #define COVEY_LIMITS_REPORT_H
 
-/* The counts that nodes exchange. A report has a row for each user and address that uses something on the
- * node that wrote it, so a lost report does no harm:
+/* The counts that nodes exchange. A report has a row for each user, address and tenant that uses something on
+ * the node that wrote it, so a lost report does no harm:
  *
  *     "USG" | the version, a digit | rows of: u8 scope | be64 key | be64 for each limit, by limit_column()
  *
- * Releases up to 0.3.0 know only version 1, which lacks the gauges of backlogs.
+ * Releases up to 0.3.0 know only version 1, which lacks the gauges of backlogs. They reject a report with an
+ * unknown scope, so only a reader of version 3 gets the rows of tenants, in the format of version 2.
  * Gauges are what the node has now. Rates are running totals; the reader spends their growth. */
 
 #include "node/core/settings.h"

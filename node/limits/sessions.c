@@ -6,7 +6,7 @@
 #include "node/core/backlog/keep.h"
 #include "node/core/deliver.h"
 #include "node/core/pace.h"
-#include "node/core/session/session.h"
+#include "node/core/session/session_tenant.h"
 #include "node/limits/limits_i.h"
 #include "proto/base/mem.h"
 #include "proto/topic/topic.h"
@@ -46,10 +46,7 @@ static uint64_t kept_subscriptions_of(const struct session *s)
 
 static void kept_subscriptions_set(struct session_usage *su, uint64_t now)
 {
-    if (now != su->kept_subscriptions)
-        usage_add(su->payers.of[LIMIT_USER], LIMIT_KEPT_SUBSCRIPTIONS,
-                  (int64_t)(now - su->kept_subscriptions));
-    su->kept_subscriptions = now;
+    counted_set(su, LIMIT_KEPT_SUBSCRIPTIONS, &su->kept_subscriptions, now);
 }
 
 static void recount(const struct session *s)
@@ -65,7 +62,7 @@ static void recount_all(const struct session *s)
 {
     const struct settings *set = s->shard->settings;
     const bool may_be_member =
-        s->has_shared && set->backlogs.groups_n && set->limits[LIMIT_USER].max[LIMIT_SUBSCRIPTIONS];
+        s->has_shared && set->backlogs.groups_n && limits_has(s->shard, LIMIT_SUBSCRIPTIONS);
     s->usage->memberships = 0;
     for (uint32_t i = 0; may_be_member && i < s->subs_n; i++)
         s->usage->memberships +=
@@ -103,7 +100,7 @@ static inline __attribute__((always_inline)) void usage_drop(struct shard *sh, s
 }
 
 /* Makes the usage of a session, and takes the references of the payers. c is the session's connection or
- * NULL; the caller has counted it for the user. */
+ * NULL; the caller has counted it for the user and the tenant. */
 static inline __attribute__((always_inline)) struct session_usage *
 usage_new(struct limits_shard *ls, const struct conn *c, struct payers payers)
 {
@@ -112,7 +109,8 @@ usage_new(struct limits_shard *ls, const struct conn *c, struct payers payers)
     *su = (struct session_usage){
         .payers = payers,
         .generation = ls->generation,
-        .is_online = {[LIMIT_USER] = c != NULL, [LIMIT_ADDRESS] = is_older_than_limit}};
+        .is_online = {
+            [LIMIT_USER] = c != NULL, [LIMIT_ADDRESS] = is_older_than_limit, [LIMIT_TENANT] = c != NULL}};
     if (is_older_than_limit)
         usage_add(payers.of[LIMIT_ADDRESS], LIMIT_CONNECTIONS, 1);
     return su;
@@ -122,7 +120,8 @@ static inline __attribute__((always_inline)) void pace_set(const struct limits_s
                                                            const struct payers *p)
 {
     if ((ls->has_rates[LIMIT_USER] && p->of[LIMIT_USER]) ||
-        (ls->has_rates[LIMIT_ADDRESS] && p->of[LIMIT_ADDRESS]) || c->pace)
+        (ls->has_rates[LIMIT_ADDRESS] && p->of[LIMIT_ADDRESS]) ||
+        (ls->has_rates[LIMIT_TENANT] && p->of[LIMIT_TENANT]) || c->pace)
         pace_restart(c);
 }
 
@@ -136,6 +135,11 @@ static __attribute__((noinline)) void usage_set(struct session *s, struct conn *
         pace_set(limits_shard_of(s->shard), c, &su->payers);
 }
 
+static struct payers session_names_open(const struct session *s)
+{
+    return limits_names_open(s->shard, session_tenant(s), session_username_bare(s));
+}
+
 /* The session's usage under the settings in force. */
 static struct session_usage *usage_get(struct session *s)
 {
@@ -143,10 +147,11 @@ static struct session_usage *usage_get(struct session *s)
     struct session_usage *su = s->usage;
     if (likely(su && su->generation == limits_shard_of(sh)->generation))
         return su;
-    struct payers payers = {.of[LIMIT_USER] = limits_user_open(sh, bytes_str(s->username))};
+    struct payers payers = session_names_open(s);
     if (s->conn) {
         payers.of[LIMIT_ADDRESS] = limits_address_open(sh, s->conn->peer.address);
         usage_add(payers.of[LIMIT_USER], LIMIT_CONNECTIONS, 1);
+        usage_add(payers.of[LIMIT_TENANT], LIMIT_CONNECTIONS, 1);
     } else if (su && sh->settings->limits[LIMIT_ADDRESS].is_on) {
         payers.of[LIMIT_ADDRESS] = usage_ref(su->payers.of[LIMIT_ADDRESS]);
     }
@@ -158,7 +163,7 @@ struct payers limits_session_payers_open(struct session *s)
 {
     /* A session that was made only to publish a will ends without a hook, so it must keep no usage. */
     if (!s->usage && session_find(s->shard, session_id(s)) != s)
-        return (struct payers){.of[LIMIT_USER] = limits_user_open(s->shard, bytes_str(s->username))};
+        return session_names_open(s);
     return payers_ref(&usage_get(s)->payers);
 }
 
@@ -197,25 +202,39 @@ void limits_sessions_fini(struct shard *sh)
 
 /* ---- connections ---------------------------------------------------------------------------------- */
 
+/* Counts the connection for its user or its tenant, u, which may be NULL. False: t has the refusal. */
+static inline __attribute__((always_inline)) bool connection_admit(struct shard *sh, struct told_admit *t,
+                                                                   enum limit_scope scope, struct usage *u)
+{
+    if (!u)
+        return true;
+    const struct session_usage *old = t->session && t->session->conn ? usage_get(t->session) : NULL;
+    const bool is_replacing = t->conn->replaces_remote || (old && old->payers.of[scope] == u);
+    const enum limit limit = limits_connection_add(sh, scope, u, is_replacing);
+    if (likely(limit == LIMITS))
+        return true;
+    t->code = limit == LIMIT_CONN_RATE ? RC_CONNECTION_RATE_EXCEEDED : RC_QUOTA_EXCEEDED;
+    t->text = limits_reached(sh, scope, limit, t->client_id);
+    return false;
+}
+
 static enum answer on_admit(struct shard *sh, struct told_admit *t)
 {
     struct limits_shard *ls = limits_shard_of(sh);
-    struct usage *user = limits_user_open(sh, t->username);
-    const struct session_usage *old = t->session && t->session->conn ? usage_get(t->session) : NULL;
-    bool is_replacing = t->conn->replaces_remote || (old && old->payers.of[LIMIT_USER] == user);
-    enum limit limit = user ? limits_connection_add(sh, LIMIT_USER, user, is_replacing) : LIMITS;
-    if (unlikely(limit != LIMITS)) {
-        usage_unref(user);
-        t->code = limit == LIMIT_CONN_RATE ? RC_CONNECTION_RATE_EXCEEDED : RC_QUOTA_EXCEEDED;
-        t->text = limits_reached(sh, LIMIT_USER, limit, t->client_id);
+    struct payers payers = limits_names_open(sh, client_id_tenant(t->client_id), t->username);
+    const bool is_user_counted = connection_admit(sh, t, LIMIT_USER, payers.of[LIMIT_USER]);
+    if (unlikely(!is_user_counted || !connection_admit(sh, t, LIMIT_TENANT, payers.of[LIMIT_TENANT]))) {
+        if (is_user_counted)
+            usage_add(payers.of[LIMIT_USER], LIMIT_CONNECTIONS, -1);
+        payers_unref(&payers);
         return ANSWER_REFUSED;
     }
     struct conn *c = ls->admitted = t->conn;
     /* A tunnel has no socket that could hold the usage of its address. */
-    struct usage *address = likely(c->is_address_counted && !c->is_tunnel)
-                                ? usage_ref(limits_of(sh)->address_of(c))
-                                : limits_address_open(sh, c->peer.address);
-    ls->admitted_usage = usage_new(ls, c, (struct payers){{[LIMIT_USER] = user, [LIMIT_ADDRESS] = address}});
+    payers.of[LIMIT_ADDRESS] = likely(c->is_address_counted && !c->is_tunnel)
+                                   ? usage_ref(limits_of(sh)->address_of(c))
+                                   : limits_address_open(sh, c->peer.address);
+    ls->admitted_usage = usage_new(ls, c, payers);
     return ANSWER_GO_ON;
 }
 
@@ -268,28 +287,32 @@ static bool is_membership(const struct shard *sh, const struct topic_filter *f)
     return f->group.n && group_keeps_all(sh->settings, f->group);
 }
 
-/* A worker that comes back to a kept backlog needs no room: the backlog has it. */
-static bool kept_subscriptions_are_full(const struct session *s, const struct topic_filter *f)
+/* Returns LIMIT_SCOPES, or the scope that has no room. A worker that comes back to a kept backlog needs no
+ * room: the backlog has it. */
+static enum limit_scope kept_subscriptions_check(const struct session *s, const struct topic_filter *f)
 {
     const struct shard *sh = s->shard;
-    const struct usage *user = s->usage->payers.of[LIMIT_USER];
-    const uint64_t max = limits_max(sh, LIMIT_USER, LIMIT_SUBSCRIPTIONS);
-    return user && max && usage_sum(user, LIMIT_KEPT_SUBSCRIPTIONS) >= max &&
-           !(is_membership(sh, f) && group_is_subscribed(sh, (struct group_name){f->group, f->filter}));
+    for (enum limit_scope scope = 0; scope < LIMIT_SCOPES; scope++) {
+        const struct usage *u = s->usage->payers.of[scope];
+        const uint64_t max = limits_max(sh, scope, LIMIT_SUBSCRIPTIONS);
+        if (u && max && usage_sum(u, LIMIT_KEPT_SUBSCRIPTIONS) >= max &&
+            !(is_membership(sh, f) && group_is_subscribed(sh, (struct group_name){f->group, f->filter})))
+            return scope;
+    }
+    return LIMIT_SCOPES;
 }
 
 static enum answer on_subscribe(struct shard *sh, struct told_subscribe *t)
 {
-    static const uint64_t one[LIMIT_SCOPES] = {1, 1};
     struct session *s = t->session;
     struct session_usage *su = usage_get(s);
     struct topic_filter f;
     if (topic_filter_parse(t->item->filter, 0, &f) != TOPIC_OK || session_sub_of(s, &f))
         return ANSWER_GO_ON; /* the core refuses it, or replaces the one that there is */
     recount(s);
-    enum limit_scope full = kept_subscriptions_are_full(s, &f)
-                                ? LIMIT_USER
-                                : payers_try_add(sh, &su->payers, LIMIT_SUBSCRIPTIONS, one);
+    enum limit_scope full = kept_subscriptions_check(s, &f);
+    if (full == LIMIT_SCOPES)
+        full = payers_try_add_each(sh, &su->payers, LIMIT_SUBSCRIPTIONS, 1);
     if (full == LIMIT_SCOPES) {
         su->subscriptions++;
         if (is_membership(sh, &f))
@@ -318,12 +341,11 @@ static void on_unsubscribed(struct shard *sh, const struct told_unsubscribed *t)
 static enum answer on_keep_backlog(struct shard *sh, struct told_keep_backlog *t)
 {
     struct session_usage *su = usage_get(t->session);
-    struct usage *user = su->payers.of[LIMIT_USER];
     recount_all(t->session);
-    if (user &&
-        !usage_try_add(user, LIMIT_KEPT_SUBSCRIPTIONS, 1, limits_max(sh, LIMIT_USER, LIMIT_SUBSCRIPTIONS))) {
+    const enum limit_scope full = payers_try_add_each(sh, &su->payers, LIMIT_KEPT_SUBSCRIPTIONS, 1);
+    if (full != LIMIT_SCOPES) {
         if (!su->was_unkept)
-            limits_reached_by(t->session, LIMIT_USER, LIMIT_SUBSCRIPTIONS);
+            limits_reached_by(t->session, full, LIMIT_SUBSCRIPTIONS);
         su->was_unkept = true;
         return ANSWER_REFUSED;
     }
@@ -340,8 +362,8 @@ static enum answer on_enqueue(struct shard *sh, struct told_enqueue *t)
     uint64_t wanted = queued_bytes_of(s) + t->bytes;
     if (wanted <= su->queued_bytes)
         return ANSWER_GO_ON;
-    const uint64_t more[LIMIT_SCOPES] = {wanted - su->queued_bytes, wanted - su->queued_bytes};
-    enum limit_scope full = payers_try_add(sh, &su->payers, queue_gauge_of(s), more);
+    enum limit_scope full =
+        payers_try_add_each(sh, &su->payers, queue_gauge_of(s), wanted - su->queued_bytes);
     if (full == LIMIT_SCOPES) {
         su->queued_bytes = wanted;
         return ANSWER_GO_ON;
@@ -387,7 +409,7 @@ static enum answer on_sent(struct shard *sh, struct told_sent *t)
 void limits_sessions_listen(struct shard *sh)
 {
     const enum feature me = FEATURE_LIMITS;
-    bool is_on = sh->settings->limits[LIMIT_USER].is_on || sh->settings->limits[LIMIT_ADDRESS].is_on;
+    bool is_on = limits_are_on(sh->settings->limits);
     bool was_on = limits_shard_of(sh)->was_on, has_subscriptions = limits_has(sh, LIMIT_SUBSCRIPTIONS);
     points_on_admit(sh, me, is_on ? on_admit : NULL);
     points_on_session_created(sh, me, is_on ? on_session_created : NULL);

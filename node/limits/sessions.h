@@ -4,11 +4,11 @@
 
 /* Enforces the limits on connections, subscriptions, queues and the rates of messages and bytes.
  *
- * A session counts for its user and for the address of its last connection. What it is about to add is
- * counted when the core asks. A sweep compares the counts with the sessions, and so finds the rest: queues
+ * A session counts for its user, its tenant and the address of its last connection. What it is about to add
+ * is counted when the core asks. A sweep compares the counts with the sessions, and so finds the rest: queues
  * that have drained, and sessions that came from the store, from another node or from before a reload.
  *
- * A user's max_subscriptions bounds two gauges. LIMIT_SUBSCRIPTIONS has the subscriptions of its sessions. In
+ * max_subscriptions bounds two gauges. LIMIT_SUBSCRIPTIONS has the subscriptions of the sessions. In
  * LIMIT_KEPT_SUBSCRIPTIONS, the backlog of a group that keeps all its backlogs counts in place of its
  * members. So a backlog holds its place when its workers have gone, and does not count beside them. */
 
@@ -24,7 +24,7 @@ void limits_sessions_sweep(struct shard *sh);
 void limits_sessions_load(struct shard *sh);
 void limits_sessions_fini(struct shard *sh);
 
-/* New references to the user and the address that the session counts for. */
+/* New references to the user, address and tenant that the session counts for. */
 struct payers limits_session_payers_open(struct session *s);
 
 #endif

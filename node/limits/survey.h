@@ -14,7 +14,7 @@ struct limit_use {
     enum limit_scope scope;
     enum limit limit;
     uint64_t key;     /* see usage.h */
-    const char *name; /* of a user, while the survey lives; NULL: this node does not know it */
+    const char *name; /* of a user or tenant, while the survey lives; NULL: this node does not know it */
     uint64_t used;    /* of a gauge, in the cluster; of a rate, a second on this node */
     uint64_t max;
 };

@@ -7,6 +7,7 @@
 #include "node/kit/utf8_cut.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -26,6 +27,13 @@ uint64_t usage_key_of_name(struct bytes name)
     uint8_t digest[crypto_shorthash_BYTES];
     crypto_shorthash(digest, name.p, name.n, key);
     return be64_get(digest);
+}
+
+uint64_t usage_key_of_tenant_user(struct bytes tenant, struct bytes username)
+{
+    uint8_t both[1 + 8 + 8] = {0}; /* no user name has a NUL */
+    be64_put(be64_put(both + 1, usage_key_of_name(tenant)), usage_key_of_name(username));
+    return usage_key_of_name(bytes_of(both, sizeof both));
 }
 
 uint64_t usage_key_of_text(struct bytes address)
@@ -89,12 +97,12 @@ struct usage *usage_open(struct usage_table *t, enum limit_scope scope, uint64_t
     return u;
 }
 
-void usage_name_set(struct usage *u, struct bytes name)
+void usage_name_set(struct usage *u, struct bytes tenant, struct bytes name)
 {
     if (__atomic_load_n(&u->name, __ATOMIC_RELAXED))
         return;
     const struct bytes shown = utf8_cut(jwt_name_shown(name), USAGE_NAME_MAX);
-    char *copy = mem_dup(shown.p, shown.n), *none = NULL;
+    char *copy = tenant.n ? client_id_full_new(tenant, shown) : mem_dup(shown.p, shown.n), *none = NULL;
     if (!__atomic_compare_exchange_n(&u->name, &none, copy, false, __ATOMIC_RELEASE, __ATOMIC_RELAXED))
         free(copy);
 }

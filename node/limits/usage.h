@@ -2,8 +2,8 @@
 #ifndef COVEY_LIMITS_USAGE_H
 #define COVEY_LIMITS_USAGE_H
 
-/* The table of what each user and each address uses. One table serves all threads of a node: the counts are
- * atomic, and a spin lock for each stripe guards the look-up. A key is the same on every node.
+/* The table of what each user, address and tenant uses. One table serves all threads of a node: the counts
+ * are atomic, and a spin lock for each stripe guards the look-up. A key is the same on every node.
  *
  * An entry lives while somebody holds a reference, and afterwards until its rates have recovered. A stripe
  * with more than USAGE_STRIPE_ENTRIES entries forgets those rates early. Memory is therefore bounded by the
@@ -24,7 +24,7 @@ struct usage {
     uint64_t remote[LIMIT_GAUGES]; /* the sum of the other nodes */
     uint64_t due_ns[LIMIT_RATES];  /* GCRA: the monotonic time at which all that was spent is paid for */
     uint64_t spent_ms;             /* when this node last added to a rate */
-    char *name;                    /* of a user, once a client of this node has had it; else NULL. Atomic */
+    char *name;                    /* of a user or tenant that this node has seen; else NULL. Atomic */
 };
 
 struct usage_stripe {
@@ -46,6 +46,7 @@ void usage_table_each(struct usage_table *t, void (*fn)(void *arg, const struct 
 
 /* A 64-bit digest of a user name or a topic. */
 uint64_t usage_key_of_name(struct bytes name);
+uint64_t usage_key_of_tenant_user(struct bytes tenant, struct bytes username);
 /* An IPv4 address, or the /64 of an IPv6 address; ip as of ip_parse(). A mapped IPv4 address has an empty
  * prefix, and its lower half lies in 0:ffff::/32, which is reserved. */
 static inline uint64_t usage_key_of_ip(const uint8_t ip[16])
@@ -58,9 +59,9 @@ uint64_t usage_key_of_text(struct bytes address);
 
 /* A new reference to the entry, which is made if there is none. */
 struct usage *usage_open(struct usage_table *t, enum limit_scope scope, uint64_t key);
-/* Gives a user's entry its name, for people, unless it has one; a token is hidden. The caller holds a
- * reference. */
-void usage_name_set(struct usage *u, struct bytes name);
+/* Gives an entry its name, for people, unless it has one; a token is hidden. With a tenant, the name becomes
+ * $tenant/TENANT/NAME. The caller holds a reference. */
+void usage_name_set(struct usage *u, struct bytes tenant, struct bytes name);
 
 static inline struct usage *usage_ref(struct usage *u) /* NULL is fine */
 {

@@ -6,6 +6,7 @@
  * for operators. No client may bring this prefix itself. A tenant's name is one topic level. */
 
 #include "proto/base/bytes.h"
+#include "proto/base/mem.h"
 
 #define TENANT_ID_PREFIX "$tenant/"
 enum { TENANT_ID_PREFIX_BYTES = sizeof TENANT_ID_PREFIX - 1 };
@@ -44,6 +45,14 @@ static inline struct bytes client_id_full(uint8_t *out, struct bytes tenant, str
     uint8_t *end = bytes_put(bytes_put(out, bytes_str(TENANT_ID_PREFIX)), tenant);
     *end++ = '/';
     return bytes_of(out, (size_t)(bytes_put(end, bare) - out));
+}
+
+/* Returns the full id as a string, from malloc(). Limits and bans name a tenant's user in this form too. */
+static inline char *client_id_full_new(struct bytes tenant, struct bytes bare)
+{
+    uint8_t *full = mem_zalloc(client_id_full_size(tenant, bare) + 1);
+    client_id_full(full, tenant, bare);
+    return (char *)full;
 }
 
 #endif

@@ -139,6 +139,8 @@ const struct family families[] = {
      "Times that a limit for a user refused, dropped or paused something."},
     {"limits.address.*", "covey_limits_address_reached_total", "limit", 0,
      "Times that a limit for an address refused, dropped or paused something."},
+    {"limits.tenant.*", "covey_limits_tenant_reached_total", "limit", 0,
+     "Times that a limit for a tenant refused, dropped or paused something."},
     {"client.refused", NULL, NULL, 0, NULL},
     {"client.refused.*", "covey_client_refused_total", "reason", 0, "CONNECTs that were refused, by why."},
     {"client.faults", NULL, NULL, 0, NULL},

@@ -41,12 +41,12 @@ static unsigned events_of(const struct config_sys *s)
            (s->client_unsubscribed ? EVENT_UNSUBSCRIBED : 0u);
 }
 
-static struct limit_settings limit_settings_of(const struct config *conf, enum limit_scope scope)
+static struct limit_settings quota_of(const struct config *conf, enum limit_scope scope)
 {
     const struct config_limits *l = &conf->limits[scope];
     struct limit_settings s = {.except_n = (uint32_t)l->except.n};
-    if (scope == LIMIT_USER)
-        s.except.users = l->except.v;
+    if (scope != LIMIT_ADDRESS)
+        s.except.names = l->except.v;
     else
         s.except.nets = l->except_nets;
     for (unsigned i = 0; i < LIMITS; i++) {
@@ -151,7 +151,7 @@ struct settings settings_of(const struct config *conf)
         .acl_lets_unmatched = conf->authorization.no_match == ACL_ALLOW,
         .acl_by_client = clients_bring_acls(conf),
         .overload = overload_limits_of(conf),
-        .limits = {limit_settings_of(conf, LIMIT_USER), limit_settings_of(conf, LIMIT_ADDRESS)},
+        .limits = {quota_of(conf, LIMIT_USER), quota_of(conf, LIMIT_ADDRESS), quota_of(conf, LIMIT_TENANT)},
     };
 }
 

@@ -2,7 +2,7 @@
 #ifndef COVEY_APP_KEYS_LIMITS_H
 #define COVEY_APP_KEYS_LIMITS_H
 
-/* Rows of config_keys.c for the limits of a user and of an address. */
+/* Rows of config_keys.c for the limits of a user, a tenant and an address. */
 
 /* clang-format off */
 
@@ -36,15 +36,23 @@
         "size of the messages that wait for all sessions of one " who ", and of its delayed messages; further ones are dropped",          \
         "Set it so that the offline sessions of one " who " cannot fill the store.", "100MB")
 
+#define BACKLOG_BYTES_KEY(who, scope)                                                                        \
+    KEY("limits." who ".max_backlog_bytes", SIZE, RELOAD | INF, limits[scope].max[LIMIT_BACKLOG_BYTES],      \
+        "infinity", 1, 64 * TB, NULL,                                                                        \
+        "size of the jobs and dead letters that wait for the shared subscriptions of one " who "; further ones are dropped", \
+        "Set it so that the work queues of one " who " cannot fill the store.", "1GB")
+
 #define LIMITS_KEYS                                                                                          \
     SCOPE_KEYS("user", LIMIT_USER),                                                                          \
-    KEY("limits.user.max_backlog_bytes", SIZE, RELOAD | INF, limits[LIMIT_USER].max[LIMIT_BACKLOG_BYTES],    \
-        "infinity", 1, 64 * TB, NULL,                                                                        \
-        "size of the jobs and dead letters that wait for the shared subscriptions of one user; further ones are dropped", \
-        "Set it so that the work queues of one user cannot fill the store.", "1GB"),                         \
+    BACKLOG_BYTES_KEY("user", LIMIT_USER),                                                                   \
     KEY("limits.user.except", LIST, RELOAD, limits[LIMIT_USER].except, "[]", 0, 1000, NULL,                  \
         "user names to which limits.user does not apply",                                                    \
         "Name your own services, which need more than a device.", "[backend]"),                              \
+    SCOPE_KEYS("tenant", LIMIT_TENANT),                                                                      \
+    BACKLOG_BYTES_KEY("tenant", LIMIT_TENANT),                                                               \
+    KEY("limits.tenant.except", LIST, RELOAD, limits[LIMIT_TENANT].except, "[]", 0, 1000, NULL,              \
+        "tenants to which limits.tenant does not apply",                                                     \
+        "Name the tenants that need more than the others.", "[acme]"),                                       \
     SCOPE_KEYS("address", LIMIT_ADDRESS),                                                                    \
     KEY("limits.address.except", LIST, RELOAD, limits[LIMIT_ADDRESS].except, "[]", 0, 1000, NULL,            \
         "addresses and networks to which limits.address does not apply",                                     \

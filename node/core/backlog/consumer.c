@@ -11,9 +11,11 @@
 #include "node/core/backlog/lease.h"
 #include "node/core/mount.h"
 #include "node/core/session/persist.h"
+#include "node/kit/utf8_cut.h"
 #include "proto/base/check.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 
 /* A declined QoS 2 job comes back without a trace of who has declined it. The pause lets others have it. */
 enum { DECLINED_QOS2_PAUSE_MS = 1000 };
@@ -138,11 +140,26 @@ void consumers_on_break(struct shard *sh, uint32_t peer)
     }
 }
 
+/* Returns the user name that a backlog takes from this worker (session_tenant.h), from malloc(), or NULL. */
+static char *worker_username_new(const struct message_join *join)
+{
+    const struct bytes tenant = client_id_tenant(join->client_id);
+    struct bytes name = join->username;
+    if (tenant.n) {
+        /* A property of a dead letter has to hold the result. */
+        name = utf8_cut(name, UINT16_MAX - (uint32_t)client_id_full_size(tenant, bytes_str("")));
+        return client_id_full_new(tenant, name);
+    }
+    if (client_id_has_tenant_prefix(name)) /* without its $, the name cannot claim a tenant */
+        name = bytes_of(name.p + 1, name.n - 1);
+    return name.n ? mem_dup(name.p, name.n) : NULL;
+}
+
 static struct consumer *consumer_new(const struct message_join *join)
 {
     struct consumer *c = mem_alloc(sizeof *c);
     const bool is_mounted = bytes_starts(backlog_id_read(join->backlog_id).filter, join->mountpoint);
-    *c = (struct consumer){.username = join->username.n ? mem_dup(join->username.p, join->username.n) : NULL,
+    *c = (struct consumer){.username = worker_username_new(join),
                            .client_id = mem_dup(join->client_id.p, join->client_id.n),
                            .allowed = join->allowed,
                            .rank = (uint32_t)hash_bytes(join->client_id.p, join->client_id.n, 0),
@@ -171,8 +188,10 @@ static bool on_join(struct shard *sh, const struct shard_message *m)
     struct consumer *c = consumer_new(join);
     endpoint_accept(&groups_get(sh)->consumers, &c->end, m);
     consumer_add(b, c);
+    const struct limit_settings *limits = sh->settings->limits;
     /* Jobs may come when this member is away, or gone. */
-    if (backlog_settings(b) || (join->is_persistent && sh->settings->limits[LIMIT_USER].is_on))
+    if (backlog_settings(b) ||
+        (join->is_persistent && (limits[LIMIT_USER].is_on || limits[LIMIT_TENANT].is_on)))
         backlog_open(b);
     if (b->session) {
         names_store(c);

@@ -1,19 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/limits/admin/api_limits.h"
+
 #include "node/admin/fan.h"
 #include "node/admin/list/top_k.h"
 #include "node/admin/routes.h"
 #include "node/admin/walk.h"
 #include "node/limits/report.h"
-#include "node/limits/survey.h"
+#include "node/limits/usage.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-/* The users and addresses that are nearest to a limit. Each node sends its ROWS_MAX nearest rows. */
+/* The users, addresses and tenants that are nearest to a limit. Each node sends its ROWS_MAX nearest rows. */
 
 enum { ROWS_MAX = 1000, RATE_SPAN_MS = 1000, ADDRESS_TEXT_N = INET6_ADDRSTRLEN + 3 };
 
@@ -25,6 +28,7 @@ static const char *const limit_keys[LIMITS] = {
     [LIMIT_RETAINED_BYTES] = "max_retained_bytes", [LIMIT_QUEUED_BYTES] = "max_queued_bytes",
     [LIMIT_BACKLOG_BYTES] = "max_backlog_bytes",   [LIMIT_CONN_RATE] = "max_conn_rate",
     [LIMIT_MESSAGES_RATE] = "messages_rate",       [LIMIT_BYTES_RATE] = "bytes_rate"};
+static const char *const scope_names[LIMIT_SCOPES] = {"user", "address", "tenant"};
 
 /* The inverse of usage_key_of_ip(). */
 static const char *address_text(char out[ADDRESS_TEXT_N], uint64_t key)
@@ -54,20 +58,26 @@ static int by_share(const void *a, const void *b, void *ctx)
 }
 
 struct ranking {
-    struct bytes search;
+    struct bytes search, tenant;
     struct top_k top;
 };
+
+static bool use_is_of_tenant(const struct limit_use *use, struct bytes tenant)
+{
+    return use->scope == LIMIT_TENANT ? use->key == usage_key_of_name(tenant)
+                                      : bytes_eq(client_id_tenant(bytes_str(use->name)), tenant);
+}
 
 static void use_offer(void *arg, const struct limit_use *use)
 {
     struct ranking *r = arg;
     char address[ADDRESS_TEXT_N];
-    if (top_k_admits(&r->top, use) &&
+    if (top_k_admits(&r->top, use) && (!r->tenant.n || use_is_of_tenant(use, r->tenant)) &&
         (!r->search.n || search_finds(r->search, bytes_str(name_of(address, use)))))
         top_k_add(&r->top, mem_dup(use, sizeof *use));
 }
 
-/* `id` and `is_rate` are for merge(). */
+/* `id` and `is_rate` are for limit_rows_merge(). */
 static json_t *row(const struct limit_use *use)
 {
     char address[ADDRESS_TEXT_N];
@@ -75,22 +85,27 @@ static json_t *row(const struct limit_use *use)
     return json_pack(
         "{so sb ss so* ss so so}", "id",
         json_sprintf("%u %u %llx", use->scope, limit_column(use->limit), (unsigned long long)use->key),
-        "is_rate", use->limit >= LIMIT_GAUGES, "scope", use->scope == LIMIT_USER ? "user" : "address", "name",
+        "is_rate", use->limit >= LIMIT_GAUGES, "scope", scope_names[use->scope], "name",
         name ? json_of_str(name) : NULL, "limit", limit_keys[use->limit], "used", json_of_u64(use->used),
         "max", json_of_u64(use->max));
 }
 
-static bool step(struct api_call *c)
+json_t *limit_rows_new(const struct api_call *c, const struct limits_survey *survey, struct bytes tenant)
 {
-    struct ranking r = {.search = json_bytes(c->query, "search")};
+    struct ranking r = {.search = json_bytes(c->query, "search"), .tenant = tenant};
     json_t *rows = json_array();
     top_k_init(&r.top, ROWS_MAX, by_share, NULL, node_conf(c->env->conf.node)->seed);
-    limits_survey_each(c->state, node_settings(c->env->conf.node), mono_ms(), use_offer, &r);
+    limits_survey_each(survey, node_settings(c->env->conf.node), mono_ms(), use_offer, &r);
     top_k_sort(&r.top, 0);
     for (uint32_t i = 0; i < r.top.n; i++)
         json_push(rows, row(r.top.v[i]));
     top_k_fini(&r.top);
-    api_reply(c, 200, rows);
+    return rows;
+}
+
+static bool step(struct api_call *c)
+{
+    api_reply(c, 200, limit_rows_new(c, c->state, json_bytes(c->query, "tenant")));
     return false;
 }
 
@@ -99,15 +114,22 @@ static void survey_free(void *survey)
     limits_survey_free(survey);
 }
 
-static void run(struct api_call *c)
+uint32_t limit_rows_span_ms(const struct api_call *c)
 {
     const struct limit_settings *set = node_settings(c->env->conf.node)->limits;
+    for (enum limit_scope scope = 0; scope < LIMIT_SCOPES; scope++)
+        for (enum limit rate = LIMIT_GAUGES; rate < LIMITS; rate++)
+            if (set[scope].max[rate])
+                return RATE_SPAN_MS;
+    return 0;
+}
+
+static void run(struct api_call *c)
+{
     c->state = limits_survey_new(node_conf(c->env->conf.node)->limits, mono_ms());
     c->state_free = survey_free;
     c->step = step;
-    for (enum limit rate = LIMIT_GAUGES; rate < LIMITS; rate++)
-        if (set[LIMIT_USER].max[rate] || set[LIMIT_ADDRESS].max[rate])
-            c->step_pause_ms = RATE_SPAN_MS;
+    c->step_pause_ms = limit_rows_span_ms(c);
 }
 
 /* Each node knows the cluster's sum of a gauge, but only its own part of a rate. */
@@ -119,9 +141,9 @@ static void row_add(json_t *sum, const json_t *o)
         json_put(sum, "name", json_of_str(json_str(o, "name")));
 }
 
-static void merge(struct api_call *c)
+json_t *limit_rows_merge(json_t *parts)
 {
-    json_t *parts = fan_rows(c), *by_id = json_object(), *rows = json_array(), *o;
+    json_t *by_id = json_object(), *rows = json_array(), *o;
     size_t i;
     json_array_foreach (parts, i, o) {
         const char *id = json_str(o, "id");
@@ -140,21 +162,33 @@ static void merge(struct api_call *c)
     }
     order_rows(rows, "name", ORDER_ASCENDING);
     order_rows(rows, "percent", ORDER_DESCENDING);
-    fan_page(c, rows);
     json_decref(by_id);
     json_decref(parts);
+    return rows;
 }
 
-API_SHAPE(use_shape, "limit_usage", API_HAS_WORD("scope", "user|address", "Whose limit it is"),
-          API_MAY("name", STRING,
-                  "The address, or the first 128 bytes of the user name; missing if no node has seen the "
-                  "user since its start"),
-          API_HAS_WORD("limit", LIMIT_KEYS, "The key below limits.user or limits.address"),
-          API_HAS("used", INT, "In the whole cluster; a rate is measured for one second"),
-          API_HAS("max", INT, "The limit"), API_HAS("percent", NUMBER, "used, in percent of max"));
+static void merge(struct api_call *c)
+{
+    fan_page(c, limit_rows_merge(fan_rows(c)));
+}
+
+static const struct api_field limit_row_fields[] = {
+    API_HAS_WORD("scope", "user|address|tenant", "Whose limit it is"),
+    API_MAY(
+        "name", STRING,
+        "The address, the tenant, or the first 128 bytes of the user name; missing if no node has seen the "
+        "user since its start"),
+    API_HAS_WORD("limit", LIMIT_KEYS, "The key below limits.user, limits.address or limits.tenant"),
+    API_HAS("used", INT, "In the whole cluster; a rate is measured for one second"),
+    API_HAS("max", INT, "The limit"),
+    API_HAS("percent", NUMBER, "used, in percent of max"),
+    {0},
+};
+const struct api_shape limit_row_shape = {.name = "limit_usage", .fields = limit_row_fields};
 static const struct api_field query[] = {
     WALK_PAGE_FIELDS,
-    ORDER_FIELDS("scope|name|limit|used|max|percent", "the user name or address"),
+    ORDER_FIELDS("scope|name|limit|used|max|percent", "the user name, address or tenant"),
+    API_MAY("tenant", STRING, "Only this tenant and its users"),
     {0},
 };
 
@@ -167,8 +201,8 @@ const struct api_route api_routes_limits[] = {
      .merge = merge,
      .query = query,
      .answer = API_PAGE,
-     .shape = &use_shape,
+     .shape = &limit_row_shape,
      .tag = "Clients",
-     .summary = "A page of the users and addresses that are nearest to a limit, the nearest first"},
+     .summary = "A page of the users, addresses and tenants that are nearest to a limit, the nearest first"},
     {0},
 };

@@ -84,7 +84,7 @@ static void links_look(struct limits_sync *s)
     struct mesh_info info = {0};
     list_each (l, &s->sources)
         container_of(l, struct source, link)->is_linked = false;
-    if (!set->limits[LIMIT_USER].is_on && !set->limits[LIMIT_ADDRESS].is_on)
+    if (!limits_are_on(set->limits))
         return;
     cluster_view_info(s->env->conf.cluster, &info);
     for (uint32_t i = 0; i < info.peers_n; i++)
@@ -110,7 +110,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
             source_free(o);
         } else if (now_ms >= o->ask_ms) {
             o->is_asked = true;
-            peers_ask(s->peers, o->name, bytes_str("{\"limits\": 2}"), PEERS_REPEATABLE, on_report, o);
+            peers_ask(s->peers, o->name, bytes_str("{\"limits\": 3}"), PEERS_REPEATABLE, on_report, o);
         }
     }
 }

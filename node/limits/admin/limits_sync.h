@@ -5,7 +5,7 @@
 /* Makes the limits for users and addresses hold for the cluster. While a limit is set, this node asks each
  * linked node for its report (node/limits/report.h) twice a second, by a call between the admin threads:
  *
- *     {"limits": 2}   ---->   the newest version of reports that it reads
+ *     {"limits": 3}   ---->   the newest version of reports that it reads
  *                     <----   the report, which is binary
  *
  * A node of an older version may answer otherwise. It counts as empty and is asked less often.

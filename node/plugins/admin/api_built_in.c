@@ -114,7 +114,7 @@ static void message_features_push(struct api_call *c)
         {"topic_metrics", "topic_metrics.", on_if(is_given(s->topic_metrics))},
         {"slow_subs", "slow_subs.", on_if(s->slow_subs_ms != 0)},
         {"flapping_detect", "flapping_detect.", on_if(s->flapping_count_max != 0)},
-        {"limits", "limits.", on_if(s->limits[LIMIT_USER].is_on || s->limits[LIMIT_ADDRESS].is_on)},
+        {"limits", "limits.", on_if(limits_are_on(s->limits))},
         {"overload_protection", "overload_protection.", on_if(s->overload.is_on)},
         {"prometheus", "dashboard.listeners.", BUILT_IN_ON},
     };
