@@ -92,7 +92,7 @@ static bool connect_begin(struct conn *c, struct connect *k, uint8_t *body, uint
     if (ban_stops(c, k))
         return connect_refuse_banned(c);
     if (POINT_IS_ON(c->shard, screen)) {
-        struct told_screen t = {.conn = c, .client_id = k->client_id};
+        struct told_screen t = {.conn = c, .client_id = k->client_id, .username = k->username};
         if (points_ask_screen(c->shard, &t) == ANSWER_REFUSED)
             return connect_refuse(c, RC_BANNED, t.text);
     }

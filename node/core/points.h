@@ -91,7 +91,8 @@ struct told_connect {
 struct told_screen {
     const struct conn *conn;
     struct bytes client_id; /* as in the CONNECT */
-    const char *text;       /* of a refusal; static */
+    struct bytes username;
+    const char *text; /* of a refusal; static */
 };
 /* Somebody was let in, or not, by his name and password, a token, ...; his CONNECT may yet be refused. */
 struct told_authenticated {

@@ -7,6 +7,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "proto/base/padding.h"
+#include "proto/base/tenant_id.h"
 
 #include <stdlib.h>
 
@@ -321,18 +322,39 @@ static const struct rpc_ban *pattern_ban_find(const struct bans *t, const struct
 {
     list_each_safe (l, &t->patterns) {
         const struct ban *e = container_of(l, struct ban, link);
-        struct bytes name = e->b.as == BAN_CLIENT_ID_RE ? s->client_id : s->username;
+        struct bytes name = e->b.as == BAN_CLIENT_ID_RE ? client_id_bare(s->client_id) : s->username;
         if (name.n && ban_is_on(&e->b, wall_ms) && pattern_find(e->pattern, name) != PATTERN_NO)
             return &e->b;
     }
     return NULL;
 }
 
+/* Flapping detection bans one client, and not the clients of that id in all tenants. */
+static const struct rpc_ban *tenant_ban_find(const struct bans *t, const struct ban_subject *s,
+                                             uint64_t wall_ms)
+{
+    const struct bytes tenant = client_id_tenant(s->client_id), bare = client_id_bare(s->client_id);
+    const struct rpc_ban *b = exact_find(t, BAN_CLIENT_ID, bare, wall_ms);
+    if (b && !ban_is_for_flapping(b))
+        return b;
+    if (!tenant.n)
+        return NULL;
+    b = exact_find(t, BAN_CLIENT_ID, bytes_of(s->client_id.p, s->client_id.n - bare.n), wall_ms);
+    if (!b && s->username.n) {
+        char *user = client_id_full_new(tenant, s->username);
+        b = exact_find(t, BAN_USERNAME, bytes_str(user), wall_ms);
+        free(user);
+    }
+    return b ? b : exact_find(t, BAN_CLIENT_ID, s->client_id, wall_ms);
+}
+
 const struct rpc_ban *bans_find(const struct bans *t, const struct ban_subject *s, uint64_t wall_ms)
 {
     if (t->all.n == 0)
         return NULL;
-    const struct rpc_ban *b = exact_find(t, BAN_CLIENT_ID, s->client_id, wall_ms);
+    const struct rpc_ban *b = s->awaits_tenant || client_id_tenant(s->client_id).n
+                                  ? tenant_ban_find(t, s, wall_ms)
+                                  : exact_find(t, BAN_CLIENT_ID, s->client_id, wall_ms);
     if (!b)
         b = exact_find(t, BAN_USERNAME, s->username, wall_ms);
     if (!b)

@@ -6,6 +6,9 @@
  * of the names. Every shard has the whole table, so a CONNECT asks nobody. How it gets to them all:
  * node/core/access/bans_change.h.
  *
+ * A ban of the client id or user name `x` applies in all tenants, and one of `$tenant/acme/x` in that tenant.
+ * The client id `$tenant/acme/` stands for all clients of the tenant. Expressions see no tenant.
+ *
  * Two versions of a ban are merged (node/kit/merge.h): where neither knows of the other, the longer ban wins.
  * A ban that was lifted, or is over, stays 24 h after the change as a tombstone, so
  * that a node which was away does not bring back an older one. Limits are on bans that are on; of tombstones
@@ -68,6 +71,7 @@ struct ban_subject {
     struct bytes client_id; /* n 0: none yet */
     struct bytes username;  /* n 0: none */
     const char *address;    /* "" : none */
+    bool awaits_tenant;     /* the client is yet to be authenticated at a listener with tenants */
 };
 /* The ban that keeps it out now, or NULL. An expression that does not come to an end keeps it out. */
 const struct rpc_ban *bans_find(const struct bans *t, const struct ban_subject *s, uint64_t wall_ms);
@@ -75,6 +79,10 @@ const struct rpc_ban *bans_find(const struct bans *t, const struct ban_subject *
 static inline bool ban_is_on(const struct rpc_ban *b, uint64_t wall_ms)
 {
     return !b->is_gone && (b->until_ms == 0 || b->until_ms > wall_ms);
+}
+static inline bool ban_is_for_flapping(const struct rpc_ban *b)
+{
+    return bytes_eq(b->by, bytes_str(BAN_BY_FLAPPING));
 }
 /* Is there room for one more ban of the kind? */
 bool bans_have_room(struct bans *t, enum rpc_ban_as as, uint64_t now_ms, uint64_t wall_ms);

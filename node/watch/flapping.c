@@ -9,6 +9,7 @@
 #include "node/core/shard_i.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 
 #include <stdlib.h>
 
@@ -132,18 +133,23 @@ static void on_tick(struct shard *sh, const struct told_tick *t)
 
 /* ---- failed logins -------------------------------------------------------------------------------- */
 
-static uint64_t login_hash(const struct conn *c, struct bytes id)
+/* A failed login has no tenant. Its listener and user name tell apart the tenants behind one address. */
+static uint64_t login_hash(const struct conn *c, struct bytes id, struct bytes username)
 {
-    return hash_bytes(id.p, id.n,
-                      hash_bytes(c->peer.address, strlen(c->peer.address), c->shard->node->conf.seed)) |
-           1;
+    uint64_t seed = hash_bytes(c->peer.address, strlen(c->peer.address), c->shard->node->conf.seed);
+    if (c->settings->has_tenants) {
+        const struct bytes listener = bytes_str(c->settings->listener);
+        seed = hash_bytes(username.p, username.n, hash_bytes(listener.p, listener.n, seed));
+        id = client_id_bare(id);
+    }
+    return hash_bytes(id.p, id.n, seed) | 1;
 }
 
 /* NULL: the client has no recent failures. */
-static struct flap *failures_find(const struct conn *c, struct bytes id)
+static struct flap *failures_find(const struct conn *c, struct bytes id, struct bytes username)
 {
     struct flap *all = flapping_of(c->shard)->failures;
-    const uint64_t hash = all ? login_hash(c, id) : 0;
+    const uint64_t hash = all ? login_hash(c, id, username) : 0;
     for (unsigned i = 0; all && i < WAYS; i++) {
         struct flap *p = all + hash % SETS * WAYS + i;
         if (p->hash == hash && c->shard->now_ms < p->until_ms)
@@ -158,7 +164,7 @@ static void on_authenticated(struct shard *sh, const struct told_authenticated *
     const struct vet_answer *a = t->answer;
     struct flapping *f = flapping_of(sh);
     char id[LOG_ESCAPED_MAX];
-    struct flap *p = a->verdict != VET_REFUSE ? failures_find(t->conn, t->client_id) : NULL;
+    struct flap *p = a->verdict != VET_REFUSE ? failures_find(t->conn, t->client_id, t->username) : NULL;
     if (p)
         *p = (struct flap){0};
     if (a->verdict != VET_REFUSE || !t->client_id.n ||
@@ -166,7 +172,8 @@ static void on_authenticated(struct shard *sh, const struct told_authenticated *
         return;
     if (!f->failures)
         f->failures = mem_zalloc(PLACES * sizeof *f->failures);
-    p = place_of(f->failures, login_hash(t->conn, t->client_id), sh->now_ms, set->flapping_window_ms);
+    p = place_of(f->failures, login_hash(t->conn, t->client_id, t->username), sh->now_ms,
+                 set->flapping_window_ms);
     if (++p->count != set->flapping_count_max)
         return;
     p->until_ms = sh->now_ms + set->flapping_ban_ms;
@@ -178,7 +185,7 @@ static void on_authenticated(struct shard *sh, const struct told_authenticated *
 
 static enum answer on_screen(struct shard *sh, struct told_screen *t)
 {
-    const struct flap *p = failures_find(t->conn, t->client_id);
+    const struct flap *p = failures_find(t->conn, t->client_id, t->username);
     t->text = "This client has failed to log in too often from this address (flapping_detect)";
     return p && p->count >= sh->settings->flapping_count_max ? ANSWER_REFUSED : ANSWER_GO_ON;
 }

@@ -112,8 +112,11 @@ static bool ban_read(struct api_call *c, struct bans *table)
 
 static bool ban_hits(const struct bans *table, const struct inspect_session *s)
 {
-    return bans_find(
-        table, &(struct ban_subject){inspect_session_id(s), inspect_session_username(s), s->address}, 0);
+    return bans_find(table,
+                     &(struct ban_subject){.client_id = inspect_session_id(s),
+                                           .username = inspect_session_username(s),
+                                           .address = s->address},
+                     0);
 }
 
 static bool matches(const struct walk *w, const void *record)

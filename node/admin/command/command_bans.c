@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command/api_request.h"
+#include "node/admin/command/ban_words.h"
 #include "node/admin/kit/act.h"
+
+#include <stdlib.h>
 
 /* Who may not come in. The table is the same on every shard and every node; shard 0 makes the changes. */
 
@@ -76,7 +79,9 @@ static void add(struct call *c)
                                                   {"who: ", "Not banned: {}."},
                                                   {"reason: ", "Not banned: empty or too long."},
                                                   {0}};
-    json_t *body = json_pack("{so so}", "as", json_of_str(c->args[0]), "who", api_request_word(c->args[1]));
+    const struct ban_words w = ban_words_read(c->args[0], c->args[1]);
+    json_t *body = json_pack("{so so}", "as", json_of_str(w.as), "who", api_request_word(w.who));
+    free(w.who);
     if (options_read(c, body))
         API_REQUEST(c, API_POST, "/banned", .body = json_incref(body), .put = stored_put,
                     .wordings = wordings);
@@ -87,12 +92,14 @@ static void add(struct call *c)
 
 static void del(struct call *c)
 {
+    const struct ban_words w = ban_words_read(c->args[0], c->args[1]);
     enum rpc_ban_as as;
-    if (ban_as_parse(&as, c->args[0]))
-        API_REQUEST(c, API_DELETE, "/banned/{as}/{who}", .params = {c->args[0], c->args[1]},
-                    .put = stored_put, .says_not_found = true);
+    if (ban_as_parse(&as, w.as))
+        API_REQUEST(c, API_DELETE, "/banned/{as}/{who}", .params = {w.as, w.who}, .put = stored_put,
+                    .says_not_found = true);
     else
         call_fail(c, BAN_USAGE);
+    free(w.who);
 }
 
 const struct command commands_bans[] = {

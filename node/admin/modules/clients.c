@@ -2,9 +2,12 @@
 /* The modules of clients, their subscriptions, and bans. */
 #include "node/admin/backlog/backlogs.h"
 #include "node/admin/command.h"
+#include "node/admin/command/ban_words.h"
 #include "node/admin/command/listings.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
+
+#include <stdlib.h>
 
 extern const struct api_route api_routes_clients[], api_routes_subs[], api_routes_groups[],
     api_routes_backlog[], api_routes_banned[];
@@ -161,10 +164,12 @@ static const struct ctl_listing ban_listings[] = {
 
 static void ban_filter(json_t *query, const char *const *words, size_t n)
 {
+    const struct ban_words w = ban_words_read(words[2], words[3]);
     (void)n;
     ctl_parameter_add(query, "conn_state", "connected");
-    ctl_parameter_add(query, "ban_as", words[2]);
-    ctl_parameter_add(query, "ban_who", words[3]);
+    ctl_parameter_add(query, "ban_as", w.as);
+    ctl_parameter_add(query, "ban_who", w.who);
+    free(w.who);
 }
 
 static const struct ctl_question ban_questions[] = {

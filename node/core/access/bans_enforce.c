@@ -8,6 +8,7 @@
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
+#include "proto/base/tenant_id.h"
 #include "proto/mqtt/packet.h"
 
 static void log_banned(const struct conn *c, struct bytes client_id, const struct rpc_ban *b)
@@ -21,7 +22,8 @@ static void log_banned(const struct conn *c, struct bytes client_id, const struc
 bool ban_stops(struct conn *c, const struct connect *k)
 {
     struct shard *sh = c->shard;
-    struct ban_subject s = {.client_id = k->client_id, .address = c->peer.address};
+    struct ban_subject s = {
+        .client_id = k->client_id, .address = c->peer.address, .awaits_tenant = c->settings->has_tenants};
     if (c->username) /* whoever checked it says so */
         s.username = bytes_str(c->username);
     else if (k->has_username)
@@ -36,7 +38,7 @@ bool ban_stops(struct conn *c, const struct connect *k)
 /* A client that flaps has done nothing wrong, and others should learn that it is gone. */
 static bool ban_covers_will(const struct rpc_ban *b)
 {
-    return b && !bytes_eq(b->by, bytes_str(BAN_BY_FLAPPING));
+    return b && !ban_is_for_flapping(b);
 }
 
 bool ban_stops_will(const struct session *s)
@@ -46,7 +48,8 @@ bool ban_stops_will(const struct session *s)
         return false;
     if (s->ident && s->ident->has_address)
         ip_text(address, s->ident->address);
-    const struct ban_subject subject = {session_id(s), bytes_str(s->username), address};
+    const struct ban_subject subject = {
+        .client_id = session_id(s), .username = bytes_str(s->username), .address = address};
     return ban_covers_will(bans_find(&s->shard->bans, &subject, s->shard->wall_ms));
 }
 
@@ -72,6 +75,12 @@ void ban_check(struct conn *c)
     conn_ban(c, b);
 }
 
+/* Returns true if a ban of a client id may also apply to tenants' clients with other full ids. */
+static bool ban_spans_ids(const struct rpc_ban *b)
+{
+    return client_id_tenant(b->who).n ? !client_id_bare(b->who).n : !ban_is_for_flapping(b);
+}
+
 void bans_enforce(struct shard *sh, const struct rpc_bans *m)
 {
     bool has_others = false;
@@ -83,6 +92,7 @@ void bans_enforce(struct shard *sh, const struct rpc_bans *m)
             has_others = true;
             continue;
         }
+        has_others |= ban_spans_ids(b);
         struct session *s = session_find_any(sh, b->who);
         if (s && s->conn)
             ban_check(s->conn);

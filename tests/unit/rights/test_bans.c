@@ -44,7 +44,7 @@ static void put(struct bans *t, enum rpc_ban_as as, const char *who)
 
 static const struct rpc_ban *at(struct bans *t, const char *id, const char *user, const char *address)
 {
-    struct ban_subject s = {bytes_str(id), bytes_str(user), address};
+    struct ban_subject s = {.client_id = bytes_str(id), .username = bytes_str(user), .address = address};
     return bans_find(t, &s, NOW_MS);
 }
 
