@@ -8,6 +8,7 @@
 #include "node/core/mount.h"
 #include "node/core/partition/stream/sender.h"
 #include "node/core/publication_route.h"
+#include "node/core/publication_tenant.h"
 #include "node/core/retain/delayed_pace.h"
 #include "node/core/retain/delayed_topic.h"
 #include "node/core/session/persist.h"
@@ -116,7 +117,8 @@ enum reason delayed_publish(struct shard *sh, struct publication *p)
     }
     if (set->delayed_count_max && store_count(sh->node->conf.store, STORE_DELAYED) >= set->delayed_count_max)
         return refuse(sh, p, RC_QUOTA_EXCEEDED);
-    struct msg *msg = msg_new(&m, when_ms, p->origin); /* its expiry starts then */
+    const uint64_t origin = origin_in_tenant(p->origin, publication_tenant_mount(p));
+    struct msg *msg = msg_new(&m, when_ms, origin); /* its expiry starts then */
     if (!msg)
         return refuse(sh, p, RC_IMPLEMENTATION_SPECIFIC);
     bool is_put = put(sh, p, msg, when_ms);

@@ -41,6 +41,7 @@ static const struct schema_key rule_keys[] = {
     KEY("actions.args.direct_dispatch", SWITCH, "if true, the message is not retained, and no rule sees it",
         .flags = SCHEMA_LAX),
     KEY("actions.args.authorize", SWITCH, "if true, the topic must be one that the publishing client may publish to"),
+    KEY("actions.args.cross_tenant", SWITCH, "if true, a tenant's message or event may be republished outside its mountpoint"),
     KEY("actions.args.mqtt_properties", CUSTOM, "MQTT 5 properties of the message",
         .allowed = "a map from names of properties to templates"),
     KEY("actions.args.user_properties", STRING, "template of the user properties"),

@@ -80,6 +80,7 @@ struct dispatch {
     struct rule_env env;
     struct field metadata[2]; /* rule_id, hops */
     struct bytes order_key;   /* requests with equal keys keep their order */
+    struct bytes tenant_mount;
     uint32_t hops;
     bool is_from_event;
 };
@@ -128,6 +129,12 @@ static struct effect *effect_new(struct dispatch *w, struct rule *rule, uint32_t
     f->target = NULL;
     f->m = (struct message_in){.qos = 0};
     f->text = bytes_of(NULL, 0);
+    f->tenant_mount = bytes_of(NULL, 0);
+    if (unlikely(w->tenant_mount.n) && f->action->kind == RULE_ACTION_REPUBLISH &&
+        !f->action->republish.is_cross_tenant) {
+        uint8_t *copy = arena_alloc(&w->engine->arena, w->tenant_mount.n); /* the session may end first */
+        f->tenant_mount = bytes_keep(&copy, w->tenant_mount);
+    }
     f->hops = w->hops + 1;
     f->is_from_event = w->is_from_event;
     return f;
@@ -305,6 +312,7 @@ void engine_message(struct engine *e, const struct engine_message *m, const uint
     w.wants = 0;
     w.random = random;
     w.order_key = m->from.id;
+    w.tenant_mount = m->tenant_mount;
     w.hops = m->hops;
     w.is_from_event = false;
     plan_input_init(&w.input, &e->arena, &e->shapes);
@@ -333,6 +341,7 @@ void engine_event(struct engine *e, enum rule_event_type kind, struct event_fiel
     dispatch_begin(&w, e, event, rule_event_name(kind), wall_ms, random);
     const struct value client = eval_field(&w.eval, bytes_str("clientid"));
     w.order_key = client.kind == VALUE_TEXT ? value_bytes(&client) : bytes_of(NULL, 0);
+    w.tenant_mount = event->tenant_mount;
     w.hops = hops;
     w.is_from_event = true;
     if (!hops)
@@ -350,6 +359,7 @@ void engine_source_message(struct engine *e, const char *source, struct event_fi
     dispatch_begin(&w, e, event, source, wall_ms, random);
     const struct value topic = eval_field(&w.eval, bytes_str("topic"));
     w.order_key = value_bytes(&topic);
+    w.tenant_mount = bytes_of(NULL, 0);
     w.hops = 0;
     w.metadata[1].value.i = 1 + hops_before;
     w.is_from_event = false;

@@ -19,11 +19,12 @@ struct effect {
     struct effect *next;
     struct rule *rule;
     const struct rule_action *action;
-    struct action *target; /* RULE_ACTION_CONNECTOR; NULL if the action is missing or disabled */
-    struct message_in m;   /* RULE_ACTION_REPUBLISH */
-    struct bytes text;     /* a line of JSON for the console, or the request for a connector */
-    uint32_t hops;         /* number of rules in the chain that led here, this one included */
-    bool is_from_event;    /* triggered by an event, so no publisher waits for the effect */
+    struct action *target;     /* RULE_ACTION_CONNECTOR; NULL if the action is missing or disabled */
+    struct message_in m;       /* RULE_ACTION_REPUBLISH */
+    struct bytes text;         /* a line of JSON for the console, or the request for a connector */
+    struct bytes tenant_mount; /* a republish must stay inside it; may be empty */
+    uint32_t hops;             /* number of rules in the chain that led here, this one included */
+    bool is_from_event;        /* triggered by an event, so no publisher waits for the effect */
 };
 
 struct engine {
@@ -61,6 +62,7 @@ void engine_end(struct engine *e);
 struct engine_message {
     const struct message_in *m;
     struct event_client from;
+    struct bytes tenant_mount; /* see publication_tenant.h */
     bool is_dup;
     uint32_t hops;
     uint32_t hops_before;   /* hops through the rules of other brokers, as the message reports them */

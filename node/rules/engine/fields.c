@@ -13,6 +13,7 @@ void fields_begin(struct event_fields *e, struct arena *a, const char *name, con
                   uint64_t wall_ms)
 {
     e->arena = a;
+    e->tenant_mount = bytes_of(NULL, 0);
     e->n = 0;
     e->payload = 0;
     fields_add(e, "event", value_text(bytes_str(name)));

@@ -26,7 +26,8 @@ struct event_fields {
     struct arena *arena;
     struct field fields[EVENT_FIELDS_MAX + 1]; /* one more for metadata, which the engine adds */
     uint32_t n;
-    uint32_t payload; /* index of the payload field; 0 if there is none */
+    uint32_t payload;          /* index of the payload field; 0 if there is none */
+    struct bytes tenant_mount; /* of the tenant that the event is about; may be empty */
 };
 static inline void fields_add(struct event_fields *e, const char *name, struct value v)
 {

@@ -156,6 +156,7 @@ static bool republish_read(struct reader *r, const struct value *args, struct re
     const struct value *props = value_field(args, bytes_str("mqtt_properties"));
     const struct value *direct = value_field(args, bytes_str("direct_dispatch"));
     const struct value *authorize = value_field(args, bytes_str("authorize"));
+    const struct value *cross_tenant = value_field(args, bytes_str("cross_tenant"));
     struct bytes topic, payload, user_properties;
     if (!text_read(r, args, "topic", "", &topic) || !text_read(r, args, "payload", "${payload}", &payload) ||
         !text_read(r, args, "user_properties", "${user_properties}", &user_properties))
@@ -179,6 +180,9 @@ static bool republish_read(struct reader *r, const struct value *args, struct re
     if (authorize && authorize->kind != VALUE_BOOL)
         return fail(r, "args.authorize: must be true or false");
     out->is_authorized = authorize && authorize->b;
+    if (cross_tenant && cross_tenant->kind != VALUE_BOOL)
+        return fail(r, "args.cross_tenant: must be true or false");
+    out->is_cross_tenant = cross_tenant && cross_tenant->b;
     out->is_direct = direct && direct->kind == VALUE_BOOL && direct->b;
     return true;
 }

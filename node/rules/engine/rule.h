@@ -49,8 +49,9 @@ struct republish {
     bool has_user_props; /* user_properties is given; otherwise those of the result are used */
     const struct republish_property *props;
     uint32_t props_n;
-    bool is_direct;     /* direct dispatch: the message is not retained, and no rule sees it */
-    bool is_authorized; /* the mountpoint and the ACL of the triggering publisher apply */
+    bool is_direct;       /* direct dispatch: the message is not retained, and no rule sees it */
+    bool is_authorized;   /* the mountpoint and the ACL of the triggering publisher apply */
+    bool is_cross_tenant; /* a tenant's message or event may be republished outside its mountpoint */
     /* Set only if the rule has is_planned. */
     struct plan_text topic_plan, payload_plan;
     uint8_t qos_slot; /* PLAN_SLOTS_MAX means qos_fixed */

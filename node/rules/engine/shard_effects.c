@@ -7,7 +7,7 @@
 #include "node/core/partition/mirror/mirror.h"
 #include "node/core/mount.h"
 #include "node/core/clock/own_time.h"
-#include "node/core/publication.h"
+#include "node/core/publication_tenant.h"
 #include "node/core/refusals.h"
 #include "node/core/retain/delayed_topic.h"
 #include "node/core/shard_i.h"
@@ -63,16 +63,24 @@ publisher_may(struct shard *sh, const struct publication *trigger, const struct 
     return v.allows && !(v.is_open && (sh->gate.asks.ops || sh->gate.asks.wills));
 }
 
+static bool __attribute__((noinline)) effect_leaves_tenant(struct shard *sh, const struct effect *f)
+{
+    return !bytes_starts(delayed_topic(f->m.topic, own_time_clock(sh)), f->tenant_mount);
+}
+
 /* The publisher of the message that started the chain also waits for the republished message. */
 static bool republish(struct shard *sh, struct publication *trigger, const struct effect *f)
 {
     if (unlikely(f->action->republish.is_authorized) && !publisher_may(sh, trigger, f))
         return effect_fail(sh, trigger, f, "authorize: the publisher may not publish to this topic");
+    if (unlikely(f->tenant_mount.n) && effect_leaves_tenant(sh, f))
+        return effect_fail(sh, trigger, f,
+                           "the topic is outside the tenant's mountpoint, and cross_tenant is not set");
     struct publication p;
     publication_clear(&p);
     p.m = f->m;
     p.pending = publication_wait(trigger);
-    p.origin = publication_origin(f->hops);
+    p.origin = origin_in_tenant(publication_origin(f->hops), f->tenant_mount);
     p.client_hash = trigger->client_hash;
     enum topic_verdict verdict = TOPIC_OK;
     const struct match *match = subs_match(&sh->subs, p.m.topic, &verdict);

@@ -6,6 +6,7 @@
 #include "node/core/clock/own_time.h"
 #include "node/core/note.h"
 #include "node/core/points.h"
+#include "node/core/publication_tenant.h"
 #include "node/core/shard_i.h"
 #include "node/core/access/vet.h"
 
@@ -20,6 +21,16 @@ static struct event_fields begin(struct shard *sh, enum rule_event_type kind)
     rules_open(sh);
     fields_begin(&f, &rules_engine(sh)->arena, rule_event_name(kind), sh->node->conf.name,
                  own_time_clock(sh));
+    return f;
+}
+
+/* Starts an event about a session, which may be NULL. */
+static struct event_fields session_event_begin(struct shard *sh, enum rule_event_type kind,
+                                               const struct session *s)
+{
+    struct event_fields f = begin(sh, kind);
+    if (s)
+        f.tenant_mount = session_tenant_mount(s);
     return f;
 }
 
@@ -80,7 +91,7 @@ static void emit_connected(struct shard *sh, enum rule_event_type kind, const st
 {
     if (!is_wanted(sh, kind))
         return;
-    struct event_fields f = begin(sh, kind);
+    struct event_fields f = session_event_begin(sh, kind, c->session);
     struct event_client who = rules_client(c->session, c);
     fields_add_client(&f, &who, RULE_WANTS_ALL);
     add_conn(&f, c);
@@ -111,7 +122,7 @@ static void on_refused(struct shard *sh, const struct told_refused *t)
 
 static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
 {
-    struct event_fields f = begin(sh, ON_CLIENT_DISCONNECTED);
+    struct event_fields f = session_event_begin(sh, ON_CLIENT_DISCONNECTED, t->session);
     struct event_client who = rules_client(t->session, t->conn);
     fields_add_client(&f, &who, RULE_WANTS_ALL);
     add_conn(&f, t->conn);
@@ -123,7 +134,7 @@ static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
 
 static void on_connection_lost(struct shard *sh, const struct told_connection_lost *t)
 {
-    struct event_fields f = begin(sh, ON_CLIENT_DISCONNECTED);
+    struct event_fields f = session_event_begin(sh, ON_CLIENT_DISCONNECTED, t->session);
     struct event_client who = rules_client(t->session, NULL);
     fields_add_client(&f, &who, RULE_WANTS_ALL);
     add_protocol(&f, t->session->version);
@@ -136,7 +147,7 @@ static void on_session_ended(struct shard *sh, const struct told_session_ended *
 {
     if (t->session->is_backlog)
         return;
-    struct event_fields f = begin(sh, ON_SESSION_TERMINATED);
+    struct event_fields f = session_event_begin(sh, ON_SESSION_TERMINATED, t->session);
     struct event_client who = rules_client(t->session, NULL);
     fields_add_text(&f, "clientid", who.id);
     fields_add_text(&f, "username", who.username);
@@ -163,7 +174,7 @@ static void on_authenticated(struct shard *sh, const struct told_authenticated *
 static void emit_subscription(struct shard *sh, enum rule_event_type kind, const struct session *s,
                               struct bytes filter, const struct told_subscribed *made)
 {
-    struct event_fields f = begin(sh, kind);
+    struct event_fields f = session_event_begin(sh, kind, s);
     struct event_client who = rules_client(s, s->conn);
     fields_add_client(&f, &who, RULE_WANTS_ALL);
     fields_add(&f, "topic", value_text(filter));
@@ -189,7 +200,7 @@ static void on_unsubscribed(struct shard *sh, const struct told_unsubscribed *t)
 
 static void on_authorized(struct shard *sh, const struct told_authorized *t)
 {
-    struct event_fields f = begin(sh, ON_CLIENT_CHECK_AUTHZ_COMPLETE);
+    struct event_fields f = session_event_begin(sh, ON_CLIENT_CHECK_AUTHZ_COMPLETE, t->session);
     struct event_client who = rules_client(t->session, t->session->conn);
     fields_add_client(&f, &who, RULE_WANTS_ALL);
     fields_add(&f, "topic", value_text(t->topic));
@@ -217,8 +228,8 @@ static struct event_fields message_begin(struct shard *sh, enum rule_event_type 
                                          const struct message_in *m, const struct session *by,
                                          const struct session *to)
 {
-    struct event_fields f = begin(sh, kind);
     const struct session *s = to ? to : by;
+    struct event_fields f = session_event_begin(sh, kind, s);
     struct event_client who = rules_client(s, s ? s->conn : NULL);
     uint8_t id[EVENT_ID_N];
     fields_add_client(&f, &who, RULE_WANTS_ALL);
@@ -253,6 +264,8 @@ static void on_dropped(struct shard *sh, const struct told_dropped *t)
     if (!is_wanted(sh, kind) || bytes_starts(t->m->topic, bytes_str("$SYS/")))
         return;
     struct event_fields f = message_begin(sh, kind, t->m, t->message ? t->message->by : NULL, t->session);
+    if (!t->session && t->message)
+        f.tenant_mount = publication_tenant_mount(t->message);
     add_text(&f, "reason", journal_drop_word(t->why));
     emit(sh, kind, &f, t->message ? t->message->origin : 0);
 }

@@ -7,7 +7,7 @@
 #include "node/core/deliver.h"
 #include "node/core/clock/own_time.h"
 #include "node/core/points.h"
-#include "node/core/publication.h"
+#include "node/core/publication_tenant.h"
 #include "node/core/roam/forward.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
@@ -146,6 +146,7 @@ static void on_watched(struct shard *sh, const struct told_watched *t)
     struct publication *p = t->message;
     struct engine_message m = {.m = &p->m,
                                .from = rules_client(p->by, p->conn),
+                               .tenant_mount = publication_tenant_mount(p),
                                .api_client = p == sh->api_message ? sh->api_client : NULL,
                                .is_dup = p->raw.n && p->raw.p[0] >> 3 & 1,
                                .hops = publication_hops(p->origin),
