@@ -40,6 +40,7 @@
     X(bridges)           \
     X(shared_groups)     \
     X(limits)            \
+    X(tenants)           \
     X(topics)            \
     X(timeline)          \
     X(damage)            \

@@ -9,6 +9,7 @@
 #include "node/admin/walk.h"
 #include "node/users/shut_out.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 
 #include <stdlib.h>
 
@@ -60,6 +61,7 @@ static bool fields_match(const json_t *q, const struct inspect_session *s)
     bool has_range = json_str(q, "gte_connected_at") || json_str(q, "lte_connected_at");
     return (!username || s->has_username) && walk_is(json_str(q, "clientid"), inspect_session_id(s)) &&
            walk_is(json_str(q, "node"), inspect_session_node(s)) &&
+           walk_is(json_str(q, "tenant"), client_id_tenant(inspect_session_id(s))) &&
            walk_is(username, inspect_session_username(s)) &&
            walk_is(json_str(q, "ip_address"), bytes_str(s->address)) &&
            state_is(json_str(q, "conn_state"), s->is_connected) &&
@@ -339,6 +341,7 @@ static const struct api_field clients_query[] = {
     API_MAY("node", STRING, "Only those with this node"),
     API_MAY("clientid", STRING, "This client id"),
     API_MAY("username", STRING, "This user name"),
+    API_MAY("tenant", STRING, "Only the clients of this tenant"),
     API_MAY("ip_address", STRING, "Connected from this address"),
     {"conn_state", API_STRING, 0, 0, 0, "connected|idle|disconnected", NULL, "connected, or not"},
     API_MAY("clean_start", BOOL, "Asked for a new session"),

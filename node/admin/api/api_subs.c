@@ -6,6 +6,7 @@
 #include "node/admin/routes.h"
 #include "node/admin/walk.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 #include "proto/topic/topic.h"
 
 #include <stdlib.h>
@@ -56,7 +57,7 @@ static bool has_any(const json_t *query, const char *const names[])
 static void subs_walk_begin(struct api_call *c, const struct walk_kind *kind)
 {
     static const char *const conditions[] = {"clientid",    "qos",        "durable", "share_group", "topic",
-                                             "match_topic", "matched_by", "node",    NULL};
+                                             "match_topic", "matched_by", "node",    "tenant",      NULL};
     walk_begin(c, kind, WALK_SOME);
     ((struct walk *)c->state)->filter = has_any(c->query, conditions) ? c->query : NULL;
 }
@@ -71,6 +72,7 @@ static bool sub_matches(const struct walk *w, const void *record)
         return true;
     return walk_is(json_str(q, "node"), inspect_sub_node(s)) &&
            walk_is(json_str(q, "clientid"), inspect_sub_client_id(s)) &&
+           walk_is(json_str(q, "tenant"), client_id_tenant(inspect_sub_client_id(s))) &&
            json_int(q, "qos", s->qos) == s->qos && json_bool(q, "durable", s->is_durable) == s->is_durable &&
            group_is(json_str(q, "share_group"), s) && topic_is(q, s);
 }
@@ -321,6 +323,7 @@ static const struct api_field subs_query[] = {
     ORDER_FIELDS(SUBSCRIPTION_COLUMNS, "the filter or client id"),
     API_MAY("node", STRING, "Only those of this node"),
     API_MAY("clientid", STRING, "Only those of this client"),
+    API_MAY("tenant", STRING, "Only those of this tenant"),
     {"qos", API_INT, 0, 0, 2, NULL, NULL, "Only those of this QoS"},
     API_MAY("topic", STRING, "This topic filter"),
     API_MAY("match_topic", STRING, "Filters that a message of this topic goes to"),

@@ -101,6 +101,7 @@ const struct cli_command cli_commands[] = {
      "--json         a listing of all nodes, with one JSON object a line\n"
      "--all-nodes    a listing of all nodes as a table, also into a pipe\n"
      "--node NAME    only the rows of this node\n"
+     "--tenant NAME  only the clients, subscriptions or limits of this tenant\n"
      "--search TEXT  only the rows with this text, in any letter case\n"
      "--sort FIELD   sort by a field; with --desc, the largest first\n"
      "--limit N      only the first N rows\n"

@@ -17,9 +17,9 @@
 
 enum { PAGE_ROWS = 5000 };
 
-enum option { JSON, ALL_NODES, DESC, NODE, SORT, SEARCH, LIMIT, OPTIONS, FIRST_WITH_VALUE = NODE };
-static const char *const option_names[OPTIONS] = {"--json", "--all-nodes", "--desc", "--node",
-                                                  "--sort", "--search",    "--limit"};
+enum option { JSON, ALL_NODES, DESC, NODE, TENANT, SORT, SEARCH, LIMIT, OPTIONS, FIRST_WITH_VALUE = NODE };
+static const char *const option_names[OPTIONS] = {"--json",   "--all-nodes", "--desc",   "--node",
+                                                  "--tenant", "--sort",      "--search", "--limit"};
 
 struct run {
     const struct config *conf;
@@ -62,6 +62,8 @@ static enum parsed options_check(struct run *r)
         fault = "--limit takes a number from 1 on.";
     else if (r->options[DESC] && !r->options[SORT])
         fault = "--desc needs --sort FIELD.";
+    else if (r->options[TENANT] && r->listing->source != LISTING_PAGES)
+        fault = "--tenant: the rows of this list have no such field.";
     if (fault)
         fprintf(stderr, "%s\n", fault);
     return fault ? PARSED_WRONG : PARSED;
@@ -214,6 +216,7 @@ static json_t *page_words(const struct run *r, uint64_t page, uint64_t rows)
         json_push(words, json_of_str(r->listing->fixed));
     ctl_parameter_add(words, r->listing->argument, r->argument);
     ctl_parameter_add(words, "node", r->options[NODE]);
+    ctl_parameter_add(words, "tenant", r->options[TENANT]);
     ctl_parameter_add(words, "search", r->options[SEARCH]);
     ctl_parameter_add(words, "sort", r->options[SORT]);
     ctl_parameter_add(words, "order", r->options[DESC] ? "desc" : NULL);
