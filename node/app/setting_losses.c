@@ -155,11 +155,13 @@ static json_t *listener_losses(const struct config *now, const struct config *ne
             json_push(limits, json_of_str(r->limit));
     }
     const bool has_less_capacity = after && after->max_connections < before->max_connections;
-    return json_pack("{sb sb si si so sI}", "disconnects",
+    const bool flips_tenants = after && after->has_tenants != before->has_tenants;
+    return json_pack("{sb sb si si so sI so*}", "disconnects",
                      is_removed || (after && attrs_change(before, after)), "closes",
                      is_removed || is_disabled || is_moved || is_stopped, "logins",
                      (int)(listener_logins(before) & ~kept), "refuses", (int)refuses, "limits", limits,
-                     "capacity", (json_int_t)(has_less_capacity ? after->max_connections : 0));
+                     "capacity", (json_int_t)(has_less_capacity ? after->max_connections : 0), "has_tenants",
+                     flips_tenants ? json_boolean(after->has_tenants) : NULL);
 }
 
 static bool source_has_users(const json_t *record)

@@ -2,9 +2,12 @@
 #include "node/admin/settings/cost_count.h"
 
 #include "node/admin/kit/ask.h"
+#include "node/core/access/gate_ident.h"
 #include "node/core/backlog/backlog_info.h"
 #include "node/core/conn.h"
 #include "node/core/roam/drain.h"
+#include "node/core/session/session_tenant.h"
+#include "node/core/shard_i.h"
 #include "node/io/access/credentials.h"
 #include "node/rights/identity.h"
 #include "proto/base/mem.h"
@@ -14,9 +17,9 @@
 const char *cost_kind_name(enum cost_kind kind)
 {
     static const char *const names[COST_KINDS] = {
-        "listener_closed",         "clients_disconnected",   "clients_refused",
-        "bridge_messages",         "group_messages",         "clients_limited",
-        "bridge_messages_deleted", "group_messages_deleted", "bridge_session_deleted"};
+        "listener_closed",        "clients_disconnected", "clients_refused",         "bridge_messages",
+        "group_messages",         "clients_limited",      "bridge_messages_deleted", "group_messages_deleted",
+        "bridge_session_deleted", "sessions_left_behind"};
     return names[kind];
 }
 
@@ -145,6 +148,48 @@ static void listeners_count(const struct admin_env *env, const json_t *listeners
     }
 }
 
+/* ---- sessions ---- */
+
+struct session_census {
+    json_t *turned_on, *turned_off; /* {ID: true} of the listeners that gain or lose tenants */
+    uint64_t left_behind;
+};
+
+/* Clients get other ids when their listener turns tenants on or off. A session that does not remember its
+ * listener counts too. */
+static void sessions_visit(struct shard *sh, void *arg)
+{
+    struct session_census *census = arg;
+    for (uint32_t i = 0; i < sh->session_slots.n; i++) {
+        const struct session *s = slotmap_at(&sh->session_slots, i);
+        if (!s || !s->expiry_s || s->is_backlog || session_is_inactive(s) ||
+            client_id_is_bridge(session_id(s)))
+            continue;
+        const struct bytes id =
+            s->conn ? bytes_str(s->conn->settings->listener) : gate_ident_record(s->ident).listener;
+        const json_t *losing = session_tenant(s).n ? census->turned_off : census->turned_on;
+        census->left_behind +=
+            id.n ? json_object_getn(losing, (const char *)id.p, id.n) != NULL : json_object_size(losing) > 0;
+    }
+}
+
+static void sessions_count(const struct admin_env *env, json_t *listeners, json_t *counts)
+{
+    struct session_census census = {json_object(), json_object(), 0};
+    const char *id;
+    json_t *loss;
+    json_object_foreach (listeners, id, loss)
+        if (json_object_get(loss, "has_tenants"))
+            json_put(json_bool(loss, "has_tenants", false) ? census.turned_on : census.turned_off, id,
+                     json_true());
+    const bool is_changed = json_object_size(census.turned_on) || json_object_size(census.turned_off);
+    for (uint32_t i = 0; is_changed && i < io_workers(env->conf.io); i++)
+        shard_ask(env->conf.io, i, sessions_visit, &census);
+    cost_add(counts, COST_SESSIONS_LEFT_BEHIND, bytes_str("client_attrs"), census.left_behind);
+    json_decref(census.turned_on);
+    json_decref(census.turned_off);
+}
+
 /* ---- messages ---- */
 
 struct queue_census {
@@ -203,6 +248,7 @@ json_t *cost_count(const struct admin_env *env, const json_t *values)
     json_t *counts = json_object();
     listeners_count(env, json_object_get(losses, "listeners"), counts);
     clients_count(env, losses, counts);
+    sessions_count(env, json_object_get(losses, "listeners"), counts);
     messages_count(env, losses, counts);
     json_put(counts, "addresses", json_incref(json_object_get(losses, "addresses")));
     json_decref(losses);

@@ -133,6 +133,9 @@ static json_t *cost_text(enum cost_kind kind, const char *name, long long n)
                             name, n);
     case COST_BRIDGE_SESSION_DELETED:
         return json_sprintf("the bridge %s deletes all messages that wait for it at the other broker", name);
+    case COST_SESSIONS_LEFT_BEHIND:
+        return json_sprintf(
+            "old sessions that remain until they expire, while their clients get new ones: %lld", n);
     case COST_GROUP_MESSAGES:
     case COST_KINDS:
         break;
