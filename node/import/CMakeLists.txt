@@ -3,6 +3,7 @@ covey_library(NAME node_import
     emqx.c
     emqx_acl.c
     emqx_api.c
+    emqx_attrs.c
     emqx_authn.c
     emqx_authz.c
     emqx_auto_subscribe.c

@@ -264,6 +264,7 @@ static void all_take(struct emqx *e)
         unread_name(e, "data/configs/cluster.hocon");
     emqx_shipped_settings(e);
     emqx_exhook(e);
+    emqx_attrs(e);
     emqx_listeners(e);
     emqx_plugins(e);
     emqx_authn(e);

@@ -44,12 +44,15 @@ const char *emqx_placeholders_fit(struct emqx *e, struct bytes text)
         size_t k = 0;
         while (k < array_len(words) && !bytes_starts(rest, bytes_str(words[k][0])))
             k++;
-        if (k < array_len(words) ? !words[k][1] : import_word_at(rest))
+        const bool is_listed = k < array_len(words);
+        uint32_t n = is_listed ? (uint32_t)strlen(words[k][0]) : 0;
+        const char *fitted = is_listed ? words[k][1] : emqx_attr_fit(e, rest, &n);
+        if (!fitted && (is_listed || import_word_at(rest)))
             return NULL;
-        if (k == array_len(words))
+        if (!fitted)
             continue;
-        out = import_text(e->i, "%s%.*s%s", out, (int)(at - done), text.p + done, words[k][1]);
-        done = at + (uint32_t)strlen(words[k][0]);
+        out = import_text(e->i, "%s%.*s%s", out, (int)(at - done), text.p + done, fitted);
+        done = at + n;
         at = done - 1;
     }
     return import_text(e->i, "%s%.*s", out, (int)(text.n - done), text.p + done);

@@ -205,6 +205,7 @@ static void users_take(struct authn *a)
     const bool has_table = emqx_tables_users(e, a->database_chain, &a->hash);
     a->has_export |= has_table;
     import_users_settle(e->i);
+    emqx_attrs_users_check(e);
     if (text && e->i->users_n && !a->has_export)
         import_widen(e->i, file->at,
                      "these users have their first passwords again; if some were changed in EMQX, export the "

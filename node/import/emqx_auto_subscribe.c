@@ -30,8 +30,8 @@ static void subscription_take(struct emqx *e, const char *under)
     const char *options = subscription_options(e, under), *before = import_get(e->i, "auto_subscribe.topics");
     struct topic_filter f;
     if (!filter || !options || strpbrk(filter, " ;") || strstr(filter, "${cert") ||
-        import_has_control(bytes_str(filter)) || topic_filter_parse(bytes_str(filter), 0, &f) != TOPIC_OK ||
-        f.group.n) {
+        strstr(filter, "${client_attrs") || import_has_control(bytes_str(filter)) ||
+        topic_filter_parse(bytes_str(filter), 0, &f) != TOPIC_OK || f.group.n) {
         hocon_lose(&e->conf, under, "an automatic subscription",
                    "the importer cannot convert its topic or options; see auto_subscribe.topics");
         return;

@@ -21,7 +21,7 @@ static const struct use {
     [EMQX_HTTP_AUTHN] = {"authentication.http", "mechanism backend", "${password}*",
                          "the tuning of the HTTP authenticator"},
     [EMQX_HTTP_AUTHZ] = {"authorization.http", "type",
-                         "${topic}* ${action}* ${qos}* ${retain}* ${access}* ${mountpoint}*",
+                         "${topic}* ${action}* ${qos}* ${retain}* ${access}* ${mountpoint}* ${client_attrs.*",
                          "the tuning of the authorization server"},
 };
 
@@ -49,7 +49,7 @@ static bool are_placeholders_known(const struct emqx *e, const struct use *use, 
             !import_is_among(p, use->placeholders) && !(is_body && is_sent_as_text(use, p)) &&
             !(import_is_among(p, "${clientid}*") && !e->has_other_ids))
             return false;
-    return true;
+    return emqx_attrs_are_known(e, text);
 }
 
 /* EMQX's own headers for the connection; Covey's client has others. */

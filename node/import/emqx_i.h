@@ -69,6 +69,9 @@ struct emqx {
     struct import_place plugin_acl; /* and one with an ACL; file NULL: no */
     struct import_place other_acl;  /* a plugin that is left out checked topics */
     struct import_place missing_settings; /* a mount with settings that cannot be read; file NULL: none */
+
+    const char *attrs;    /* EMQX's names of the converted attributes, with blanks between them; NULL: none */
+    bool has_domain_attr; /* one of them is the domain of the user name */
 };
 
 /* ---- reading -------------------------------------------------------------------------------------- */
@@ -131,6 +134,7 @@ void emqx_version_settle(struct emqx *e);
 /* Adds what the files of version 4's image set, where the input has only variables. */
 void emqx_shipped_settings(struct emqx *e);
 void emqx_exhook(struct emqx *e);
+void emqx_attrs(struct emqx *e);
 void emqx_listeners(struct emqx *e);
 void emqx_plugins(struct emqx *e);
 void emqx_authn(struct emqx *e);
@@ -168,6 +172,14 @@ const char *emqx_plugin_source_take(struct emqx *e, const char *type, enum emqx_
                                     struct import_place *at);
 /* The same for the HTTP plugin of version 4. */
 const char *emqx_plugin_http_take(struct emqx *e);
+
+/* If the text begins with the placeholder of a converted attribute, returns Covey's placeholder, and sets *n
+ * to the length of EMQX's. Otherwise returns NULL. */
+const char *emqx_attr_fit(const struct emqx *e, struct bytes text, uint32_t *n);
+/* Returns true if each attribute in the text has been converted under its own name. */
+bool emqx_attrs_are_known(const struct emqx *e, const char *text);
+/* Leaves out the users whose attributes would differ from those in EMQX. */
+void emqx_attrs_users_check(struct emqx *e);
 
 /* Gives bridges, connectors, actions and rules the form and the names that Covey has. */
 void emqx_records_update(struct emqx *e);

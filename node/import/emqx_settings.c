@@ -173,7 +173,7 @@ static const struct {
      "mqtt.keepalive_backoff "
      "mqtt.enable_flapping_detect mqtt.rate_limit.* mqtt.quota.* mqtt.limiter.* mqtt.publish_limit",
      "Covey has other keys for it; see \"covey config keys\""},
-    {"mqtt.client_attrs_init*", "Covey has no client attributes"},
+    {"mqtt.client_attrs_init*", "set client_attrs in mqtt or in a listener"},
     {"rule_engine.*", "Covey has no such setting; see docs/guide/rules.md"},
     {"mqtt.use_username_as_clientid mqtt.peer_cert_as_* mqtt.clientid_override mqtt.allow_anonymous "
      "mqtt.acl_nomatch mqtt.enable_acl mqtt.bypass_auth_plugins mqtt.mountpoint allow_anonymous acl_nomatch "
@@ -222,7 +222,7 @@ static void rest_name(struct emqx *e, const struct hocon_item *item)
     const char *section = import_keep(e->i, key, strcspn(key, "."));
     if (import_is_among(key, "mqtt.client_attrs_init*"))
         import_break(e->i, (struct import_place){item->at.file, 0},
-                     "whatever uses client attributes, which Covey does not have");
+                     "whatever uses the client attributes that are left out");
     for (size_t k = 0; k < array_len(singles); k++) {
         if (import_is_among(key, singles[k].names)) {
             import_leave_out(e->i, item->at, item->name, singles[k].why);

@@ -106,6 +106,9 @@ static const char *source_fault(const struct conversion *c, enum import_source_u
                   (strstr(json_string_value(value), "${clientid}") || strstr(json_string_value(value), "%c"));
     if (has_id && c->e->has_other_ids)
         return "EMQX gave clients their ids, and here they choose them";
+    json_object_foreach (c->record, name, value)
+        if (json_is_string(value) && !emqx_attrs_are_known(c->e, json_string_value(value)))
+            return "it has an unknown placeholder: a client attribute that is left out or renamed";
     return import_source_check(c->e->i, c->record, use);
 }
 
