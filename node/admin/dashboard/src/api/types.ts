@@ -80,6 +80,7 @@ export interface Client {
   clean_start?: boolean;
   expiry_interval?: number;
   mountpoint?: string | null;
+  client_attrs?: Record<string, string>;
   subscriptions_cnt?: number;
   subscriptions_max?: number | string;
   inflight_cnt?: number;

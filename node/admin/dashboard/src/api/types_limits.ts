@@ -2,7 +2,7 @@
 // The usage of one limit by a user or an address.
 
 export interface LimitUsage {
-  scope: "user" | "address";
+  scope: "user" | "address" | "tenant";
   name?: string;
   limit: string; // its key
   used: number;

@@ -48,6 +48,7 @@ const connection = computed(() => {
   if (!c) return [];
   return [
     { label: t("client.username"), value: c.username || NONE },
+    ...Object.entries(c.client_attrs ?? {}).map(([key, value]) => ({ label: key === "tenant" ? t("client.tenant") : t("client.attribute", { name: key }), value, isCode: true })),
     { label: t("client.address"), value: c.ip_address ? `${c.ip_address}:${c.port ?? ""}` : NONE, isCode: true },
     { label: t("client.protocol"), value: protocol(c) },
     { label: t("client.listener"), value: c.listener || NONE, isCode: true },

@@ -15,7 +15,7 @@ import Pager from "../components/Pager.vue";
 import StateTag from "../components/StateTag.vue";
 
 const { t } = useI18n();
-const filter = reactive({ search: "", conn_state: "", proto_ver: "", node: "" });
+const filter = reactive({ search: "", tenant: "", conn_state: "", proto_ver: "", node: "" });
 const nodes = shallowRef<string[]>([]);
 void api.nodes().then((all) => (nodes.value = all.map((n) => n.node))).catch(() => undefined);
 
@@ -57,6 +57,7 @@ async function endChosen(clients: Client[], how: "kick" | "discard") {
   <page-head :title="t('nav.clients')" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('client.has')" :aria-label="t('client.has')" clearable data-test="search" @clear="list.go(1)" />
+    <el-input v-model.trim="filter.tenant" :placeholder="t('client.tenant')" :aria-label="t('client.tenant')" clearable data-test="tenant" @clear="list.go(1)" />
     <el-select v-model="filter.conn_state" :placeholder="t('client.anyState')" :aria-label="t('client.state')" clearable @change="list.go(1)">
       <el-option value="connected" :label="t('client.online')" />
       <el-option value="disconnected" :label="t('client.offline')" />

@@ -1,5 +1,5 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
-<!-- The users and addresses that are nearest to a limit. -->
+<!-- The users, addresses and tenants that are nearest to a limit. -->
 <script setup lang="ts">
 import { computed, reactive } from "vue";
 import { useI18n } from "vue-i18n";
@@ -15,7 +15,7 @@ import SettingForm from "../sections/SettingForm.vue";
 
 const NEAR_PERCENT = 80;
 const { t } = useI18n();
-const filter = reactive({ search: "" });
+const filter = reactive({ search: "", tenant: "" });
 const list = useList(api.limitUsage, filter, 5000, { firstOrder: { sort: "percent", order: "desc" } });
 const columns = computed(() => [
   { key: "name", label: t("limits.who"), isCode: true },
@@ -30,6 +30,11 @@ const keyOf = (r: LimitUsage) => String(list.rows.value.indexOf(r)); // names ma
 const level = (r: LimitUsage) => (r.percent >= 100 ? "bad" : r.percent >= NEAR_PERCENT ? "warn" : "");
 // An IPv6 network is no text that the addresses of its clients contain.
 const hasClients = (r: LimitUsage) => r.name && !(r.scope === "address" && r.name.endsWith("/64"));
+function clientsQuery(r: LimitUsage): Record<string, string | undefined> {
+  if (r.scope === "tenant") return { tenant: r.name };
+  const [, tenant, search = r.name] = /^\$tenant\/([^/]+)\/(.*)$/.exec(r.name ?? "") ?? [];
+  return { tenant, search };
+}
 </script>
 
 <template>
@@ -37,13 +42,14 @@ const hasClients = (r: LimitUsage) => r.name && !(r.scope === "address" && r.nam
   <p class="hint lead">{{ t("limits.about") }}</p>
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" class="wide" :placeholder="t('limits.has')" :aria-label="t('limits.has')" clearable @clear="list.go(1)" />
+    <el-input v-model.trim="filter.tenant" :placeholder="t('client.tenant')" :aria-label="t('client.tenant')" clearable data-test="tenant" @clear="list.go(1)" />
     <el-button native-type="submit">{{ t("list.search") }}</el-button>
   </form>
   <section class="card flush">
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="keyOf" :caption="t('limits.title')" :is-loading="list.isLoading.value"
       :error="list.error.value" :empty="t(list.isFiltered.value ? 'list.noMatch' : 'limits.none')" :empty-hint="list.isFiltered.value ? '' : t('limits.noneHint')">
       <template #name="{ row }">
-        <router-link v-if="hasClients(row)" :to="{ path: '/clients', query: { search: row.name } }">{{ name(row.name) }}</router-link>
+        <router-link v-if="hasClients(row)" :to="{ path: '/clients', query: clientsQuery(row) }">{{ name(row.name) }}</router-link>
         <template v-else>{{ name(row.name) || t("limits.unnamed") }}</template>
       </template>
       <template #scope="{ row }">{{ t(`limits.scopes.${row.scope}`) }}</template>
@@ -56,5 +62,5 @@ const hasClients = (r: LimitUsage) => r.name && !(r.scope === "address" && r.nam
     </data-table>
     <pager :list="list" />
   </section>
-  <setting-form :cards="['user', 'address']" @changed="list.now" />
+  <setting-form :cards="['user', 'tenant', 'address']" @changed="list.now" />
 </template>

@@ -10,7 +10,7 @@ import PageHead from "../components/PageHead.vue";
 import Pager from "../components/Pager.vue";
 
 const { t } = useI18n();
-const filter = reactive({ search: "", match_topic: "", share_group: "", qos: "" });
+const filter = reactive({ search: "", tenant: "", match_topic: "", share_group: "", qos: "" });
 const list = useList(api.subscriptions, filter, 10000, { nameField: "clientid" });
 const isFiltered = list.isFiltered;
 const columns = computed(() => [
@@ -30,6 +30,7 @@ const columns = computed(() => [
     <el-input v-model="filter.search" class="wide" :placeholder="t('subscription.has')" :aria-label="t('subscription.has')" clearable data-test="search" @clear="list.go(1)" />
     <el-input v-model="filter.match_topic" :placeholder="t('subscription.matches')" :aria-label="t('subscription.matches')" clearable @clear="list.go(1)" />
     <el-input v-model="filter.share_group" :placeholder="t('subscription.group')" :aria-label="t('subscription.group')" clearable @clear="list.go(1)" />
+    <el-input v-model.trim="filter.tenant" :placeholder="t('client.tenant')" :aria-label="t('client.tenant')" clearable data-test="tenant" @clear="list.go(1)" />
     <el-select v-model="filter.qos" :placeholder="t('subscription.anyQos')" aria-label="QoS" clearable @change="list.go(1)">
       <el-option v-for="q in ['0', '1', '2']" :key="q" :value="q" :label="`QoS ${q}`" />
     </el-select>

@@ -72,6 +72,7 @@ async function probe() {
         </el-select>
         <el-checkbox v-if="typeof d.retain === 'boolean'" v-model="d.retain" :disabled="isFixed">{{ t("socket.retain") }}</el-checkbox>
       </div>
+      <el-checkbox v-model="d.crossTenant" :disabled="isFixed" data-test="cross-tenant">{{ t("rule.crossTenant") }}</el-checkbox>
       <last-message v-if="isLive && /^[^$+#]+$/.test(d.topic)" :key="d.topic" :topic="d.topic" />
     </template>
     <template v-else-if="d.kind === 'http'">

@@ -13,6 +13,7 @@ export interface Deed {
   payload: string;
   qos: number | string;
   retain: boolean | string;
+  crossTenant?: boolean;
   url: string;
   method: string;
   body: string;
@@ -70,7 +71,7 @@ async function serverDeed(name: string): Promise<Deed> {
 export async function deedOf(action: RuleAction): Promise<Deed> {
   if (typeof action === "string") return action.startsWith("http:") ? httpDeed(action, action) : KINDS[action.split(":")[0]] ? serverDeed(action) : deedNew("other", { known: action });
   const { topic = "", payload = "${payload}", qos = "${qos}", retain = false } = action.args ?? {};
-  if (action.function === "republish") return deedNew("republish", { topic, payload, qos, retain, known: action });
+  if (action.function === "republish") return deedNew("republish", { topic, payload, qos, retain, crossTenant: action.args?.cross_tenant, known: action });
   return deedNew(action.function === "console" ? "console" : "other", { known: action });
 }
 
@@ -157,7 +158,8 @@ async function deedSave(deed: Deed, rule: string, stored: ServerAction[]): Promi
   const args = typeof deed.known === "object" ? deed.known.args ?? {} : undefined;
   // An action without `retain` follows the field `retain` of the result, until somebody ticks the box.
   const retain = args && args.retain === undefined && !deed.retain ? {} : { retain: deed.retain };
-  return { function: "republish", args: { ...args, topic: deed.topic.trim(), payload: deed.payload, qos: deed.qos, ...retain } };
+  const reach = deed.crossTenant === undefined ? {} : { cross_tenant: deed.crossTenant };
+  return { function: "republish", args: { ...args, topic: deed.topic.trim(), payload: deed.payload, qos: deed.qos, ...retain, ...reach } };
 }
 
 // Actions that this page has made for the rule and that it no longer names.

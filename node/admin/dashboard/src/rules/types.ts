@@ -6,6 +6,7 @@ export interface Republish {
   payload?: string;
   qos?: number | string;
   retain?: boolean | string;
+  cross_tenant?: boolean;
 }
 export type RuleAction = string | { function: string; args?: Partial<Republish> & Record<string, unknown> };
 export interface Rule {

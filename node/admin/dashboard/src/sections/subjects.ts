@@ -27,6 +27,7 @@ export const CARDS: Card[] = [
   { name: "groups", subject: "sessions", keys: /^mqtt\.\w*(backlog|workers)/, links: { groups: "/groups" } },
   { name: "bridges", subject: "sessions", keys: /^mqtt\.\w*bridge/, links: { bridges: "/bridges" } },
   { name: "client", subject: "limits", keys: /^mqtt\.(max_subscriptions|max_outbuf)$/, links: { listeners: "/listeners" } },
+  { name: "tenant", subject: "limits", keys: /^limits\.tenant\./ },
   { name: "user", subject: "limits", keys: /^limits\.(?!address\.)/ },
   { name: "address", subject: "limits", keys: /^limits\./ },
   { name: "overload", subject: "limits", keys: /^overload_protection\./ },
