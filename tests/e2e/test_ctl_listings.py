@@ -19,6 +19,7 @@ WAIT = 20
 ARGUMENTS = {"<clientid>": "Pump-2", "<topic>": "t/0", "<id>": "r", "<key>": "mqtt", "<subscription>": "$share/g/jobs", "list": "list"}
 # Each has a --json of its own, or is about this node's view of the others.
 OWN_FORMS = {"cluster status", "cluster pending", "dead_letters show", "plugins list", "plugins show"}
+NEED_TENANTS = {"tenants show"}     # test_tenants_apart.py reads its JSON
 
 
 def listings(node: Any) -> list[str]:
@@ -32,7 +33,7 @@ def listings(node: Any) -> list[str]:
     calls = []
     for name, (words, text) in commands.items():
         text = commands[text[len("Same as "):]][1] if text.startswith("Same as ") else text
-        if re.match("List|Show (?!or set)", text) and name not in OWN_FORMS:
+        if re.match("List|Show (?!or set)", text) and name not in OWN_FORMS | NEED_TENANTS:
             calls.append(" ".join([name, *(ARGUMENTS[word] for word in words[len(name.split()):])]))
     assert len(calls) > 40, calls
     return calls

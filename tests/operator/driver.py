@@ -25,9 +25,9 @@ from world import Node
 WAIT_SECONDS_MAX = 60
 EXPECTED_SECONDS = 1        # how long a check waits for an expected failure to go away
 SOURCE = {**backends.SOURCE, "refresh_interval": "3s", "pool_size": 4, "request_timeout": "30s",
-          "user_query": "SELECT password_hash, salt, is_superuser FROM device WHERE name = ${username} AND (SELECT grace::interval FROM site) > '0'",
+          "user_query": "SELECT password_hash, salt, is_superuser, org FROM device WHERE name = ${username} AND (SELECT grace::interval FROM site) > '0'",
           "acl_query": "SELECT permission, action, topic FROM device_acl WHERE name = ${username} ORDER BY topic"}
-SCHEMA = """CREATE TABLE device (name TEXT PRIMARY KEY, password_hash TEXT, salt TEXT, is_superuser BOOLEAN);
+SCHEMA = """CREATE TABLE device (name TEXT PRIMARY KEY, password_hash TEXT, salt TEXT, is_superuser BOOLEAN, org TEXT);
 CREATE TABLE device_acl (name TEXT, permission TEXT, action TEXT, topic TEXT);
 CREATE TABLE site (grace TEXT); INSERT INTO site VALUES ('1 day');"""
 LAB = {"bind": f"0.0.0.0:{fleet.LAB_PORT}"}

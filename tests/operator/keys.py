@@ -74,6 +74,7 @@ def chosen_values(site: Installation) -> dict[str, Any]:
         "authentication.jwt.secret_file": secret, "authentication.jwt.verify_claims": ["aud=covey"], "authentication.jwt.username_claim": "sub",
         "authentication.jwt.acl_claim": "rights", "mqtt.response_information": "replies/", "rewrite.rules": "publish x/# ^x/(.+)$ y/$1",
         "auto_subscribe.topics": "p/a/news", "topic_metrics.topics": "o/meter-clean-v5", "limits.user.except": ["meter"], "limits.address.except": [HUB],
+        "limits.tenant.except": ["acme"],
         "overload_protection.max_lag": "1m", "overload_protection.critical_lag": "2m",
         "overload_protection.max_memory": "1TB", "overload_protection.critical_memory": "2TB",
         "backup.dir": site.path("backups"), "backup.passphrase_file": secret, "backup.min_free_space": "1MB",
@@ -84,6 +85,7 @@ def chosen_values(site: Installation) -> dict[str, Any]:
         "dashboard.proxy_login.secret_file": secret, "dashboard.proxy_login.user_header": "X-User", "dashboard.proxy_login.groups_header": "X-Groups",
         "dashboard.proxy_login.groups_separator": ";",
         **{SPARE + key: value for key, value in {
+            "client_attrs": {"site": "spare"}, "publisher_properties": {"from": "${username}"},
             "mountpoint": "spare/", "authentication": ["password_file"], "password_file": site.path("users"), "access_rules": ["allow all"],
             "proxy_protocol_trusted": [HUB], "websocket.mqtt_path": "/spare", "websocket.allowed_origins": [f"https://{HUB}"],
             "ssl_options.certfile": site.path("certs/client.pem"), "ssl_options.keyfile": site.path("certs/client.key"), "ssl_options.cacertfile": ca,

@@ -4,3 +4,4 @@ import steps_access  # noqa: F401
 import steps_messages  # noqa: F401
 import steps_nodes  # noqa: F401
 import steps_settings  # noqa: F401
+import steps_tenants  # noqa: F401

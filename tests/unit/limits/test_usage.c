@@ -139,6 +139,19 @@ static void a_report_of_version_1_has_the_columns_of_0_3_0(void **state)
     limits_free(b);
 }
 
+static void only_a_reader_of_version_3_gets_tenants(void **state)
+{
+    struct limits *l = limits_new(1);
+    size_t n;
+    (void)state;
+    usage_add(usage_open(&l->usage, LIMIT_TENANT, 7), LIMIT_CONNECTIONS, 1);
+    for (int64_t version = 1; version <= 3; version++) {
+        free(limits_report_write(l, version, &n));
+        assert_int_equal(n, version < 3 ? 4 : 4 + 9 + 8 * LIMITS);
+    }
+    limits_free(l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -146,6 +159,7 @@ int main(void)
         cmocka_unit_test(a_rate_allows_a_second_at_once),
         cmocka_unit_test(unused_entries_are_bounded_and_go),
         cmocka_unit_test(reports_replace_gauges_and_spend_rates_once),
+        cmocka_unit_test(only_a_reader_of_version_3_gets_tenants),
         cmocka_unit_test(a_report_of_version_1_has_the_columns_of_0_3_0),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
