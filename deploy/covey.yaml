@@ -1230,6 +1230,61 @@ limits:
     # Value: a list of at most 1000 words such as [a, b] (reload)
     # Example: [backend]
     #except: []
+  tenant:
+    # Connections that one tenant may have in the cluster. Set it so that one tenant cannot take all
+    # connections of a node.
+    # Value: a number from 1 to 1000000000, or infinity (reload)
+    # Example: 100
+    #max_connections: infinity
+
+    # New connections of one tenant in a second; further ones are refused. Set it when clients
+    # reconnect in a loop.
+    # Value: a rate from 1/s to 100000000/s, or infinity (reload)
+    # Example: 10/s
+    #max_conn_rate: infinity
+
+    # Subscriptions of all sessions of one tenant, connected or not. Set it so that one tenant
+    # cannot fill the memory with subscriptions.
+    # Value: a number from 1 to 1000000000, or infinity (reload)
+    # Example: 1000
+    #max_subscriptions: infinity
+
+    # PUBLISH packets of all clients of one tenant in a second; Covey reads them more slowly and
+    # drops nothing. Set it when one tenant may flood the others from many connections.
+    # Value: a rate from 1/s to 100000000/s, or infinity (reload)
+    # Example: 1000/s
+    #messages_rate: infinity
+
+    # Bytes of all clients of one tenant in a second; Covey reads them more slowly and drops
+    # nothing. Set it when one tenant may use up the bandwidth.
+    # Value: a rate from 1B/s to 1TB/s, or infinity (reload)
+    # Example: 1MB/s
+    #bytes_rate: infinity
+
+    # Size of the retained messages that one tenant has published; further ones are not retained.
+    # Set it so that one tenant cannot fill the store.
+    # Value: a size from 1B to 64TB, or infinity (reload)
+    # Example: 10MB
+    #max_retained_bytes: infinity
+
+    # Size of the messages that wait for all sessions of one tenant, and of its delayed messages;
+    # further ones are dropped. Set it so that the offline sessions of one tenant cannot fill the
+    # store.
+    # Value: a size from 1B to 64TB, or infinity (reload)
+    # Example: 100MB
+    #max_queued_bytes: infinity
+
+    # Size of the jobs and dead letters that wait for the shared subscriptions of one tenant;
+    # further ones are dropped. Set it so that the work queues of one tenant cannot fill the store.
+    # Value: a size from 1B to 64TB, or infinity (reload)
+    # Example: 1GB
+    #max_backlog_bytes: infinity
+
+    # Tenants to which limits.tenant does not apply. Name the tenants that need more than the
+    # others.
+    # Value: a list of at most 1000 words such as [a, b] (reload)
+    # Example: [acme]
+    #except: []
   address:
     # Connections that one address may have in the cluster. Set it so that one address cannot take
     # all connections of a node.
