@@ -39,6 +39,14 @@ static inline bool client_id_is_backlog(struct bytes id)
     return bytes_starts(id, bytes_of(BACKLOG_ID_PREFIX, sizeof BACKLOG_ID_PREFIX - 1));
 }
 
+/* A history is a session too (history/state.h). The filters of its readers have the same prefix. */
+#define HISTORY_PREFIX "$history/"
+static inline bool client_id_is_history(struct bytes id)
+{
+    return bytes_starts(id, bytes_of(HISTORY_PREFIX, sizeof HISTORY_PREFIX - 1));
+}
+struct history_definition;
+
 /* Of the shared subscriptions with one share name. */
 struct group_settings {
     const char *name;
@@ -207,7 +215,9 @@ struct settings {
     uint64_t bridge_queue_bytes_max;
     uint32_t orphan_expiry_s;         /* of a queue whose bridge or group has left the settings; the node's */
     struct backlog_settings backlogs; /* the node's */
-    struct overload_limits overload;  /* the node's */
+    const struct history_definition *histories; /* the node's */
+    uint32_t histories_n;
+    struct overload_limits overload;            /* the node's */
     struct limit_settings limits[LIMIT_SCOPES]; /* the node's */
 };
 

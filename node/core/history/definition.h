@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_HISTORY_DEFINITION_H
+#define COVEY_CORE_HISTORY_DEFINITION_H
+
+/* The settings `histories.NAME`. */
+
+#include "node/core/settings.h"
+
+enum {
+    HISTORIES_MAX = 64,
+    HISTORY_NAME_MAX = 64,     /* letters, digits, _ and - */
+    HISTORY_READERS_MAX = 256, /* MQTT readers of one history on one node */
+};
+
+struct history_definition {
+    const char *name;
+    const char *topic; /* a filter of full topics */
+    uint64_t age_ms_max, bytes_max;
+    const char *const *readers; /* user names; NULL: the ACL alone decides */
+    uint32_t readers_n;
+    uint8_t qos;
+};
+
+/* NULL: there is none. */
+const struct history_definition *history_definition_find(const struct settings *set, struct bytes name);
+/* The narrowest history that covers a valid filter, and among equals the first by name. NULL: none does. */
+const struct history_definition *history_definition_choose(const struct settings *set, struct bytes filter);
+bool history_definition_has_reader(const struct history_definition *d, const char *username);
+
+#endif
