@@ -65,7 +65,7 @@ covey_library(NAME node_admin SOURCES
   kit/figures.c
   kit/heap.c
   kit/heap_trimmer.c
-  kit/history.c
+  kit/samples.c
   kit/json.c
   kit/json_base64.c
   kit/numbers.c

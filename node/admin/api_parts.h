@@ -6,7 +6,7 @@
 
 #include "node/admin/accounts/accounts.h"
 #include "node/admin/login/guard.h"
-#include "node/admin/kit/history.h"
+#include "node/admin/kit/samples.h"
 #include "node/admin/login/tokens.h"
 #include "node/admin/monitor.h"
 #include "node/admin/peers.h"
@@ -28,7 +28,7 @@ struct api {
     struct guard guard;
     struct setting_table *settings;
     struct list downloads;
-    struct history *history;
+    struct samples *samples;
     struct monitor *monitor;
     struct list calls;       /* under way */
     struct peers *peers;     /* NULL: there is nobody else */

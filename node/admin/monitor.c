@@ -2,7 +2,7 @@
 #include "node/admin/monitor.h"
 
 #include "node/admin/env.h"
-#include "node/admin/kit/history.h"
+#include "node/admin/kit/samples.h"
 #include "node/admin/kit/numbers.h"
 #include "node/admin/replica/replica.h"
 #include "proto/base/check.h"
@@ -12,7 +12,7 @@
 #include <event2/event.h>
 #include <stdlib.h>
 
-enum { LOOK_MS_MIN = 1000, RATE_MS_MIN = HISTORY_INTERVAL_MS / 2 };
+enum { LOOK_MS_MIN = 1000, RATE_MS_MIN = SAMPLES_INTERVAL_MS / 2 };
 
 static const char *const flows[SAMPLE_FLOWS] = {"messages.received",
                                                 "messages.sent",
@@ -36,7 +36,7 @@ struct look {
 
 struct monitor {
     struct admin_env *env;
-    struct history *history;
+    struct samples *samples;
     struct replica *replica;
     struct event *tick;
     struct look ticks[2]; /* of the last two samples, the older one first */
@@ -58,8 +58,8 @@ static void look(struct monitor *m, struct look *l)
  * time does not come once more then. */
 static void tick_next(struct monitor *m, uint32_t least_ms)
 {
-    uint64_t ms = HISTORY_INTERVAL_MS - wall_ms() % HISTORY_INTERVAL_MS;
-    ms += ms < least_ms ? HISTORY_INTERVAL_MS : 0;
+    uint64_t ms = SAMPLES_INTERVAL_MS - wall_ms() % SAMPLES_INTERVAL_MS;
+    ms += ms < least_ms ? SAMPLES_INTERVAL_MS : 0;
     struct timeval tv = {.tv_sec = (time_t)(ms / 1000), .tv_usec = (suseconds_t)(ms % 1000) * 1000};
     CHECK(event_add(m->tick, &tv) == 0);
 }
@@ -69,23 +69,23 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     struct monitor *m = arg;
     const char *node = node_conf(m->env->conf.node)->name;
     struct sample s = {.at_ms =
-                           (wall_ms() + HISTORY_INTERVAL_MS / 2) / HISTORY_INTERVAL_MS * HISTORY_INTERVAL_MS};
+                           (wall_ms() + SAMPLES_INTERVAL_MS / 2) / SAMPLES_INTERVAL_MS * SAMPLES_INTERVAL_MS};
     (void)fd;
     (void)what;
     m->ticks[0] = m->ticks[1];
     look(m, &m->ticks[1]);
     for (int i = 0; i < SAMPLE_VALUES; i++)
         s.v[i] = m->ticks[1].v[i] - (i < SAMPLE_FLOWS ? m->ticks[0].v[i] : 0);
-    history_add(m->history, node, &s);
-    replica_tell(m->replica, history_item(node, &s), NULL, NULL);
-    tick_next(m, HISTORY_INTERVAL_MS / 2);
+    samples_add(m->samples, node, &s);
+    replica_tell(m->replica, samples_item(node, &s), NULL, NULL);
+    tick_next(m, SAMPLES_INTERVAL_MS / 2);
 }
 
-struct monitor *monitor_new(struct admin_env *env, struct history *history, struct replica *replica)
+struct monitor *monitor_new(struct admin_env *env, struct samples *samples, struct replica *replica)
 {
     struct monitor *m = mem_zalloc(sizeof *m);
     m->env = env;
-    m->history = history;
+    m->samples = samples;
     m->replica = replica;
     look(m, &m->last);
     m->ticks[0] = m->ticks[1] = m->last;

@@ -2,18 +2,18 @@
 #ifndef COVEY_ADMIN_API_MONITOR_H
 #define COVEY_ADMIN_API_MONITOR_H
 
-/* Rates and counts of this node. Every HISTORY_INTERVAL_MS, when the wall clock shows a multiple of it, a
- * sample goes into the history of each node. */
+/* Rates and counts of this node. Every SAMPLES_INTERVAL_MS, when the wall clock shows a multiple of it, a
+ * sample goes to each node. */
 
 #include "node/admin/kit/json.h"
 
 struct admin_env;
-struct history;
+struct samples;
 struct monitor;
 struct replica;
 
 /* replica NULL: there are no other nodes. */
-struct monitor *monitor_new(struct admin_env *env, struct history *history, struct replica *replica);
+struct monitor *monitor_new(struct admin_env *env, struct samples *samples, struct replica *replica);
 void monitor_free(struct monitor *m); /* NULL is fine */
 
 /* Rates a second over the last five to fifteen seconds, and counts. */

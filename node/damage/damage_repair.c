@@ -185,7 +185,7 @@ static void accounts_store_all(const struct accounts *accounts, struct store_bat
         if (!account_kind_parse(&kind, json_str(item, "kind")))
             continue;
         account_record_store(batch, kind, json_str(item, "name"), v.record);
-        account_history_store(batch, kind, json_str(item, "name"), v);
+        account_lineage_store(batch, kind, json_str(item, "name"), v);
     }
     json_decref(items);
 }

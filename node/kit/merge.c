@@ -8,7 +8,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 
-/* A history is the byte FORMAT, then its marks by stamp: be64 key | be64 node | be64 stamp. */
+/* A lineage is the byte FORMAT, then its marks by stamp: be64 key | be64 node | be64 stamp. */
 enum { FORMAT = 1, EVERY_PART = 0 };
 #define EVERY_NODE UINT64_MAX
 
@@ -30,31 +30,31 @@ uint64_t merge_hash(struct bytes text)
     return be64_get(out) | 1;
 }
 
-/* ---- histories ------------------------------------------------------------------------------------ */
+/* ---- lineages ------------------------------------------------------------------------------------ */
 
-struct bytes merge_history_empty(void)
+struct bytes merge_lineage_empty(void)
 {
     static const uint8_t format = FORMAT;
     return bytes_of(&format, 1);
 }
 
-bool merge_history_is_valid(struct bytes history)
+bool merge_lineage_is_valid(struct bytes lineage)
 {
-    return history.n && history.n <= MERGE_HISTORY_BYTES_MAX && history.p[0] == FORMAT &&
-           (history.n - 1) % MERGE_MARK_BYTES == 0;
+    return lineage.n && lineage.n <= MERGE_LINEAGE_BYTES_MAX && lineage.p[0] == FORMAT &&
+           (lineage.n - 1) % MERGE_MARK_BYTES == 0;
 }
 
-uint64_t merge_history_last(struct bytes history, uint64_t key)
+uint64_t merge_lineage_last(struct bytes lineage, uint64_t key)
 {
-    for (uint32_t at = 1; merge_history_is_valid(history) && at < history.n; at += MERGE_MARK_BYTES)
-        if (be64_get(history.p + at) == key)
-            return be64_get(history.p + at + 16);
+    for (uint32_t at = 1; merge_lineage_is_valid(lineage) && at < lineage.n; at += MERGE_MARK_BYTES)
+        if (be64_get(lineage.p + at) == key)
+            return be64_get(lineage.p + at + 16);
     return 0;
 }
 
-static void marks_read(struct marks *m, struct bytes history)
+static void marks_read(struct marks *m, struct bytes lineage)
 {
-    for (const uint8_t *at = history.p + 1; at < history.p + history.n; at += MERGE_MARK_BYTES)
+    for (const uint8_t *at = lineage.p + 1; at < lineage.p + lineage.n; at += MERGE_MARK_BYTES)
         m->v[m->n++] = (struct mark){be64_get(at), be64_get(at + 8), be64_get(at + 16)};
 }
 
@@ -93,7 +93,7 @@ static void marks_normalize(struct marks *m)
 
 /* Old marks first lose their part, which only makes a merge stricter or drops a concurrent grant. They lose
  * their node only when more than a hundred node lives have changed the record. */
-static void marks_write(struct merge_history *out, struct marks *m)
+static void marks_write(struct merge_lineage *out, struct marks *m)
 {
     marks_normalize(m);
     for (int pass = 0; m->n > MERGE_MARKS_MAX; pass++) {
@@ -103,7 +103,7 @@ static void marks_write(struct merge_history *out, struct marks *m)
         }
         marks_normalize(m);
     }
-    uint8_t *at = bytes_put(out->p, merge_history_empty());
+    uint8_t *at = bytes_put(out->p, merge_lineage_empty());
     for (uint32_t i = 0; i < m->n; i++)
         at = be64_put(be64_put(be64_put(at, m->v[i].key), m->v[i].node), m->v[i].stamp);
     out->n = (uint32_t)(at - out->p);
@@ -157,14 +157,14 @@ static void changed_find(struct changed *c, const struct merge_version *before,
             changed_add(c, after->parts[i].key);
 }
 
-void merge_history_make(struct merge_history *out, const struct merge_version *before,
+void merge_lineage_make(struct merge_lineage *out, const struct merge_version *before,
                         const struct merge_version *after)
 {
     struct marks m;
     struct changed c;
     m.n = c.n = 0;
-    if (before && merge_history_is_valid(before->history))
-        marks_read(&m, before->history);
+    if (before && merge_lineage_is_valid(before->lineage))
+        marks_read(&m, before->lineage);
     else if (before) /* the earlier release has let this version win over all older ones */
         m.v[m.n++] = (struct mark){EVERY_PART, EVERY_NODE, before->stamp};
     changed_find(&c, before, after);
@@ -337,7 +337,7 @@ static bool is_created_twice(const struct sides *s)
  * that merge in another order may differ in the parts, and must then differ in rank too. */
 static uint64_t result_hash(const struct merge_result *r)
 {
-    uint64_t hash = merge_hash(bytes_of(r->history.p, r->history.n));
+    uint64_t hash = merge_hash(bytes_of(r->lineage.p, r->lineage.n));
     for (uint32_t i = 0; i < r->parts_n; i++) {
         uint8_t next[3 * sizeof hash];
         be64_put(be64_put(be64_put(next, hash), r->parts[i]->key), r->parts[i]->value);
@@ -361,8 +361,8 @@ static bool sides_merge(struct sides *s, struct merge_result *out)
         out->parts_n = 0;
         return false;
     }
-    marks_read(&s->later.marks, earlier->history);
-    marks_write(&out->history, &s->later.marks);
+    marks_read(&s->later.marks, earlier->lineage);
+    marks_write(&out->lineage, &s->later.marks);
     out->stamp = later->stamp + 1;
     out->node = result_hash(out) >> 1;
     return true;
@@ -374,14 +374,14 @@ bool merge_versions(const struct merge_version *earlier, const struct merge_vers
     out->parts = NULL;
     out->parts_n = 0;
     out->is_conflict = false;
-    if (!merge_history_is_valid(earlier->history) || !merge_history_is_valid(later->history) ||
+    if (!merge_lineage_is_valid(earlier->lineage) || !merge_lineage_is_valid(later->lineage) ||
         later->stamp + 1 >= HLC_STAMP_MAX)
         return false;
     struct sides *s = mem_zalloc(sizeof *s);
     s->earlier.version = earlier;
     s->later.version = later;
-    marks_read(&s->earlier.marks, earlier->history);
-    marks_read(&s->later.marks, later->history);
+    marks_read(&s->earlier.marks, earlier->lineage);
+    marks_read(&s->later.marks, later->lineage);
     news_find(&s->earlier, &s->later);
     news_find(&s->later, &s->earlier);
     bool is_new = sides_merge(s, out);

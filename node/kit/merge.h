@@ -5,21 +5,21 @@
 /* Merges two versions of a replicated record, so that a change never undoes a revocation that it did not know
  * of. All tables that nodes share use this merge (docs/internals/decisions/0027-users-in-the-cluster.md).
  *
- * A record is a list of parts: fields, or the entries of an ACL. Each version has a history, which is a
+ * A record is a list of parts: fields, or the entries of an ACL. Each version has a lineage, which is a
  * version vector for each part: the last change of that part by each node.
  *
  *     one version has a change of a part that the other does not know    that version's part is taken
  *     both have such a change                                            the stricter part is taken
  *
- * A version without a history comes from a release that kept none. The later version then wins as a whole.
+ * A version without a lineage comes from a release that kept none. The later version then wins as a whole.
  * No I/O, no clock, any thread. */
 
 #include "proto/base/bytes.h"
 
 enum {
-    MERGE_MARKS_MAX = 256, /* a longer history is compacted, which makes later merges coarser */
+    MERGE_MARKS_MAX = 256, /* a longer lineage is compacted, which makes later merges coarser */
     MERGE_MARK_BYTES = 24,
-    MERGE_HISTORY_BYTES_MAX = 1 + MERGE_MARKS_MAX * MERGE_MARK_BYTES,
+    MERGE_LINEAGE_BYTES_MAX = 1 + MERGE_MARKS_MAX * MERGE_MARK_BYTES,
 };
 
 enum merge_kind {
@@ -38,19 +38,19 @@ struct merge_part {
 
 struct merge_version {
     uint64_t stamp, node; /* of the change (node/kit/hlc.h) */
-    struct bytes history; /* n 0: none */
+    struct bytes lineage; /* n 0: none */
     const struct merge_part *parts;
     uint32_t parts_n;
 };
 
-struct merge_history {
+struct merge_lineage {
     uint32_t n;
-    uint8_t p[MERGE_HISTORY_BYTES_MAX];
+    uint8_t p[MERGE_LINEAGE_BYTES_MAX];
 };
 
 struct merge_result {
     uint64_t stamp, node; /* ranks above both versions, so that earlier releases take it too */
-    struct merge_history history;
+    struct merge_lineage lineage;
     const struct merge_part **parts; /* point into the two versions; the caller frees the array */
     uint32_t parts_n;
     bool is_conflict; /* the versions were made without knowing of each other, and differ */
@@ -66,14 +66,14 @@ struct merge_effect {
 /* Returns a key or a value for a part. It is the same on all nodes, and never 0. */
 uint64_t merge_hash(struct bytes text);
 
-/* The history of a new record that denies nothing. A store need not keep more of it than one bit. */
-struct bytes merge_history_empty(void);
-/* Returns true if `history` is well-formed. Anything else counts as no history. */
-bool merge_history_is_valid(struct bytes history);
-/* Returns the stamp of the last change of a part, or 0 if the history has none. */
-uint64_t merge_history_last(struct bytes history, uint64_t key);
-/* Writes the history of `after`, a change that this node makes to `before` (NULL: the record is new). */
-void merge_history_make(struct merge_history *out, const struct merge_version *before,
+/* The lineage of a new record that denies nothing. A store need not keep more of it than one bit. */
+struct bytes merge_lineage_empty(void);
+/* Returns true if `lineage` is well-formed. Anything else counts as no lineage. */
+bool merge_lineage_is_valid(struct bytes lineage);
+/* Returns the stamp of the last change of a part, or 0 if the lineage has none. */
+uint64_t merge_lineage_last(struct bytes lineage, uint64_t key);
+/* Writes the lineage of `after`, a change that this node makes to `before` (NULL: the record is new). */
+void merge_lineage_make(struct merge_lineage *out, const struct merge_version *before,
                         const struct merge_version *after);
 
 /* Returns false if `later` stands as it is; only out->is_conflict is then set. Returns true if `out` is a new

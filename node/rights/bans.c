@@ -94,14 +94,14 @@ const struct ban *bans_get(const struct bans *t, enum rpc_ban_as as, struct byte
 
 static struct ban *ban_new(const struct bans *t, const struct rpc_ban *b)
 {
-    struct bytes history = merge_history_is_valid(b->history) ? b->history : bytes_of(NULL, 0);
-    struct ban *e = mem_zalloc(sizeof *e + b->who.n + b->by.n + b->reason.n + history.n);
+    struct bytes lineage = merge_lineage_is_valid(b->history) ? b->history : bytes_of(NULL, 0);
+    struct ban *e = mem_zalloc(sizeof *e + b->who.n + b->by.n + b->reason.n + lineage.n);
     uint8_t *at = e->text;
     e->b = *b;
     e->b.who = bytes_keep(&at, b->who);
     e->b.by = bytes_keep(&at, b->by);
     e->b.reason = bytes_keep(&at, b->reason);
-    e->b.history = bytes_keep(&at, history);
+    e->b.history = bytes_keep(&at, lineage);
     e->hash = hash_of(t, b->as, b->who);
     list_init(&e->link);
     return e;
@@ -171,13 +171,13 @@ static struct merge_version version_of(const struct rpc_ban *b, struct merge_par
     return (struct merge_version){b->stamp, b->node, b->history, part, 1};
 }
 
-void bans_history_make(const struct bans *t, struct rpc_ban *b, struct merge_history *room)
+void bans_lineage_make(const struct bans *t, struct rpc_ban *b, struct merge_lineage *room)
 {
     const struct ban *old = find(t, b->as, b->who);
-    const struct rpc_ban never = {.is_gone = true, .history = merge_history_empty()};
+    const struct rpc_ban never = {.is_gone = true, .history = merge_lineage_empty()};
     struct merge_part was_part, now_part;
     struct merge_version was = version_of(old ? &old->b : &never, &was_part), now = version_of(b, &now_part);
-    merge_history_make(room, &was, &now);
+    merge_lineage_make(room, &was, &now);
     b->history = bytes_of(room->p, room->n);
 }
 
@@ -197,7 +197,7 @@ struct merge_effect bans_merge(struct bans *t, const struct rpc_ban *b, uint64_t
     free(r.parts);
     both.stamp = r.stamp;
     both.node = r.node;
-    both.history = bytes_of(r.history.p, r.history.n);
+    both.history = bytes_of(r.lineage.p, r.lineage.n);
     /* Two nodes that ban one client agree with each other. Flapping detection does that by itself. */
     bool is_conflict = earlier->is_gone != later->is_gone && ban_is_on(&both, wall_ms);
     __atomic_fetch_add(&t->conflicts, is_conflict, __ATOMIC_RELAXED);

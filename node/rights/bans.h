@@ -63,7 +63,7 @@ bool bans_put(struct bans *t, const struct rpc_ban *b, uint64_t wall_ms);
 /* Merges a version of another node with what is there. */
 struct merge_effect bans_merge(struct bans *t, const struct rpc_ban *b, uint64_t wall_ms);
 /* Sets b->history, which points into `room`, for a change that this node makes. */
-void bans_history_make(const struct bans *t, struct rpc_ban *b, struct merge_history *room);
+void bans_lineage_make(const struct bans *t, struct rpc_ban *b, struct merge_lineage *room);
 /* What is known of it, a tombstone too; NULL: nothing. */
 const struct ban *bans_get(const struct bans *t, enum rpc_ban_as as, struct bytes who);
 

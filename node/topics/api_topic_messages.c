@@ -53,12 +53,12 @@ static void run(struct api_call *c)
     const struct topic_view *v = topic_view_look(c->env, topic);
     const uint64_t after = cursor_read(json_str(c->query, "after"), v);
     json_t *rows = json_array();
-    for (const struct seen_message *m = v->history.first; m; m = m->next)
+    for (const struct seen_message *m = v->recent.first; m; m = m->next)
         if (m->number > after)
             json_push(rows, row(v, m));
     api_reply(c, 200,
-              json_pack("{so so so}", "data", rows, "cursor", id_of(v, v->history.pushed), "messages",
-                        json_of_u64(v->history.pushed)));
+              json_pack("{so so so}", "data", rows, "cursor", id_of(v, v->recent.pushed), "messages",
+                        json_of_u64(v->recent.pushed)));
 }
 
 static void merge(struct api_call *c)
@@ -74,7 +74,7 @@ static void merge(struct api_call *c)
         text_append(&cursor, json_bytes(answer, "cursor"));
     }
     order_rows(rows, "at", ORDER_ASCENDING);
-    while (json_array_size(rows) > TOPIC_HISTORY_MESSAGES_MAX)
+    while (json_array_size(rows) > RECENT_MESSAGES_MAX)
         json_array_remove(rows, 0);
     api_reply(c, 200,
               json_pack("{so so sI}", "data", rows, "cursor", json_of_bytes(bytes_of(cursor.p, cursor.n)),

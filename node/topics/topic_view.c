@@ -24,9 +24,9 @@ static void view_end(struct topic_view *v)
     view_unlink(v);
     for (uint32_t i = 0; i < io_workers(io); i++) {
         shard_ask(io, i, topic_watch_detach, &v->watches[i]);
-        topic_history_fini(&v->watches[i].history);
+        recent_messages_fini(&v->watches[i].recent);
     }
-    topic_history_fini(&v->history);
+    recent_messages_fini(&v->recent);
     event_free(v->idle);
     free(v);
 }
@@ -40,8 +40,8 @@ static void on_idle(evutil_socket_t fd, short what, void *view)
 
 static void message_add(struct topic_view *v, struct seen_message *m)
 {
-    m->number = v->history.pushed + 1;
-    topic_history_push(&v->history, m);
+    m->number = v->recent.pushed + 1;
+    recent_messages_push(&v->recent, m);
 }
 
 /* A topic that is opened from the tree begins with the value that the tree shows. A retained value is left
@@ -80,15 +80,15 @@ static struct topic_view *view_new(struct admin_env *env, struct bytes topic)
 
 struct taking {
     struct topic_watch *watch;
-    struct topic_history history;
+    struct recent_messages recent;
 };
 
 static void take_call(struct shard *sh, void *arg)
 {
     struct taking *t = arg;
     (void)sh;
-    t->history = t->watch->history;
-    t->watch->history = (struct topic_history){0};
+    t->recent = t->watch->recent;
+    t->watch->recent = (struct recent_messages){0};
 }
 
 /* Merges the workers' messages by their time. Those that a worker has dropped count, and take a number. */
@@ -99,18 +99,18 @@ static void collect(struct topic_view *v)
     for (uint32_t i = 0; i < workers; i++) {
         taken[i].watch = &v->watches[i];
         shard_ask(v->env->conf.io, i, take_call, &taken[i]);
-        v->history.pushed += taken[i].history.pushed - taken[i].history.n;
+        v->recent.pushed += taken[i].recent.pushed - taken[i].recent.n;
     }
     for (;;) {
-        struct topic_history *oldest = NULL;
+        struct recent_messages *oldest = NULL;
         for (uint32_t i = 0; i < workers; i++) {
-            struct topic_history *h = &taken[i].history;
+            struct recent_messages *h = &taken[i].recent;
             if (h->first && (!oldest || h->first->at_ms < oldest->first->at_ms))
                 oldest = h;
         }
         if (!oldest)
             break;
-        message_add(v, topic_history_pop(oldest));
+        message_add(v, recent_messages_pop(oldest));
     }
     free(taken);
 }

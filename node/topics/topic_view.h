@@ -20,8 +20,8 @@ struct topic_view {
     struct event *idle;
     uint64_t id; /* random, so that no other view of any node has it */
     struct bytes topic;
-    struct topic_history history; /* its messages are numbered from 1 */
-    struct topic_watch watches[]; /* one for each worker */
+    struct recent_messages recent; /* its messages are numbered from 1 */
+    struct topic_watch watches[];  /* one for each worker */
 };
 
 /* Starts the topic's view if there is none, brings it up to date, and keeps it for another

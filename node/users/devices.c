@@ -126,13 +126,13 @@ json_t *device_item(const struct registry_record *m)
     json_put(o, "gone", json_boolean(m->is_gone));
     json_put(o, "stamp", json_of_u64(m->stamp));
     json_put(o, "node", json_of_u64(m->node));
-    if (m->history.n)
-        json_put(o, "history", merge_history_to_json(m->history));
+    if (m->lineage.n)
+        json_put(o, "history", merge_lineage_to_json(m->lineage));
     return o;
 }
 
 /* Views into item and room. */
-static bool item_read(const json_t *item, struct registry_record *m, struct merge_history *room)
+static bool item_read(const json_t *item, struct registry_record *m, struct merge_lineage *room)
 {
     int64_t table = json_int(item, "table", -1);
     *m = (struct registry_record){.name = json_bytes(item, "name"),
@@ -141,7 +141,7 @@ static bool item_read(const json_t *item, struct registry_record *m, struct merg
                                   .is_gone = json_bool(item, "gone", false),
                                   .stamp = (uint64_t)json_int(item, "stamp", 0),
                                   .node = (uint64_t)json_int(item, "node", 0),
-                                  .history = merge_history_from_json(json_object_get(item, "history"), room)};
+                                  .lineage = merge_lineage_from_json(json_object_get(item, "history"), room)};
     if (!json_str(item, "kind") || strcmp(json_str(item, "kind"), kind) != 0 || table < 0 ||
         table >= REGISTRY_KINDS)
         return false;
@@ -155,9 +155,9 @@ static void on_revert(void *ctx, const json_t *now, const json_t *before)
 {
     struct devices *d = ctx;
     struct registry_record m, past;
-    struct merge_history history, past_history;
-    bool had = json_is_object(before) && item_read(before, &past, &past_history);
-    if (item_read(now, &m, &history))
+    struct merge_lineage lineage, past_lineage;
+    bool had = json_is_object(before) && item_read(before, &past, &past_lineage);
+    if (item_read(now, &m, &lineage))
         registry_revert(d->conf.registry, &m, had ? &past : NULL);
     rules_follow(d);
 }
@@ -225,13 +225,13 @@ void devices_put(struct devices *d, struct registry_record *v, uint32_t n,
     struct node *node = d->conf.node;
     struct change *c = change_new(&d->changes);
     const uint32_t user_changes = registry_user_changes(d->conf.registry);
-    struct merge_history history;
+    struct merge_lineage lineage;
     bool are_rules = false;
     for (uint32_t i = 0; i < n; i++) {
         const struct registry_record *before = registry_known(d->conf.registry, v[i].kind, v[i].name);
         v[i].stamp = node_stamp(node, own_now_ms());
         v[i].node = node_tag(node) >> 1;
-        registry_history_make(&v[i], before, &history);
+        registry_lineage_make(&v[i], before, &lineage);
         are_rules |= v[i].kind != REGISTRY_USER;
         json_t *past = before ? device_item(before) : NULL;
         json_t *item = device_item(&v[i]); /* before the merge: v may look into what it replaces */
@@ -241,7 +241,7 @@ void devices_put(struct devices *d, struct registry_record *v, uint32_t n,
             json_decref(item);
             json_decref(past);
         }
-        v[i].history = bytes_of(NULL, 0);
+        v[i].lineage = bytes_of(NULL, 0);
     }
     if (are_rules)
         rules_follow(d);
@@ -255,13 +255,13 @@ void devices_merge(struct devices *d, const json_t *items)
 {
     struct change *c = change_new(&d->changes);
     struct registry_record m;
-    struct merge_history history;
+    struct merge_lineage lineage;
     bool are_rules = false;
     size_t i;
     json_t *item;
     const uint32_t user_changes = registry_user_changes(d->conf.registry);
     json_array_foreach ((json_t *)(uintptr_t)items, i, item) {
-        if (!item_read(item, &m, &history))
+        if (!item_read(item, &m, &lineage))
             continue;
         node_stamp_see(d->conf.node, m.stamp);
         are_rules |= record_merge(d, &m, c) && m.kind != REGISTRY_USER;

@@ -78,7 +78,7 @@ static int sorted_take(void *arg, const struct spooled_user *u)
     pass->last = *u;
     const bool is_new = !registry_has_user_place(p->conf->registry, name);
     pass->new_users += is_new;
-    /* A user who is there already grows by a history. */
+    /* A user who is there already grows by a lineage. */
     pass->stored_bytes +=
         STORED_FACTOR * (uint64_t)(STORED_OVERHEAD_BYTES + u->name_n + (is_new ? u->hash_n : 0));
     return is_stopped(p) ? ECANCELED : pass->lacks_hash ? 0 : user_spool_put(&p->spool, u);

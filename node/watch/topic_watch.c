@@ -27,7 +27,7 @@ struct seen_message *seen_message_new(const struct seen_message *from)
     return m;
 }
 
-struct seen_message *topic_history_pop(struct topic_history *h)
+struct seen_message *recent_messages_pop(struct recent_messages *h)
 {
     struct seen_message *m = h->first;
     if (!m)
@@ -39,11 +39,10 @@ struct seen_message *topic_history_pop(struct topic_history *h)
     return m;
 }
 
-void topic_history_push(struct topic_history *h, struct seen_message *m)
+void recent_messages_push(struct recent_messages *h, struct seen_message *m)
 {
-    while (h->first &&
-           (h->n == TOPIC_HISTORY_MESSAGES_MAX || h->bytes + size_of(m) > TOPIC_HISTORY_BYTES_MAX))
-        free(topic_history_pop(h));
+    while (h->first && (h->n == RECENT_MESSAGES_MAX || h->bytes + size_of(m) > RECENT_BYTES_MAX))
+        free(recent_messages_pop(h));
     m->next = NULL;
     *(h->last ? &h->last->next : &h->first) = m;
     h->last = m;
@@ -52,10 +51,10 @@ void topic_history_push(struct topic_history *h, struct seen_message *m)
     h->pushed++;
 }
 
-void topic_history_fini(struct topic_history *h)
+void recent_messages_fini(struct recent_messages *h)
 {
     while (h->first)
-        free(topic_history_pop(h));
+        free(recent_messages_pop(h));
 }
 
 void topic_watch_offer(const struct shard *sh, struct topic_watch *first, const struct publication *p)
@@ -70,13 +69,13 @@ void topic_watch_offer(const struct shard *sh, struct topic_watch *first, const 
                              .payload = p->m.payload,
                              .qos = p->m.qos,
                              .retain = p->m.retain};
-    if (m.payload.n > TOPIC_HISTORY_PAYLOAD_MAX)
-        m.payload.n = TOPIC_HISTORY_PAYLOAD_MAX;
+    if (m.payload.n > RECENT_PAYLOAD_MAX)
+        m.payload.n = RECENT_PAYLOAD_MAX;
     if (p->by) {
         m.client_id = session_id(p->by);
         m.username = jwt_name_shown(bytes_str(p->by->username));
     }
-    topic_history_push(&w->history, seen_message_new(&m));
+    recent_messages_push(&w->recent, seen_message_new(&m));
 }
 
 void topic_watch_attach(struct shard *sh, void *watch)

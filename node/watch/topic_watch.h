@@ -12,9 +12,9 @@ struct publication;
 struct shard;
 
 enum {
-    TOPIC_HISTORY_MESSAGES_MAX = 100,
-    TOPIC_HISTORY_BYTES_MAX = 1 << 20,
-    TOPIC_HISTORY_PAYLOAD_MAX = 256 << 10, /* a longer payload is cut */
+    RECENT_MESSAGES_MAX = 100,
+    RECENT_BYTES_MAX = 1 << 20,
+    RECENT_PAYLOAD_MAX = 256 << 10, /* a longer payload is cut */
 };
 
 struct seen_message {
@@ -29,7 +29,7 @@ struct seen_message {
 };
 
 /* The latest messages within the limits above, the oldest first. {0} is empty. */
-struct topic_history {
+struct recent_messages {
     struct seen_message *first, *last;
     uint32_t n;
     size_t bytes;
@@ -39,16 +39,16 @@ struct topic_history {
 /* Returns a copy from malloc() of a message and the bytes that it points to. */
 struct seen_message *seen_message_new(const struct seen_message *from);
 /* Takes the message, and drops the oldest ones beyond the limits. */
-void topic_history_push(struct topic_history *h, struct seen_message *m);
+void recent_messages_push(struct recent_messages *h, struct seen_message *m);
 /* The caller frees the oldest message. NULL: there is none. */
-struct seen_message *topic_history_pop(struct topic_history *h);
-void topic_history_fini(struct topic_history *h);
+struct seen_message *recent_messages_pop(struct recent_messages *h);
+void recent_messages_fini(struct recent_messages *h);
 
 /* The watch of one shard. While it is attached, only that shard's thread may touch it. */
 struct topic_watch {
     struct topic_watch *next;
     struct bytes topic; /* the lender's */
-    struct topic_history history;
+    struct recent_messages recent;
 };
 
 /* On the shard's thread; `watch` is a struct topic_watch. */

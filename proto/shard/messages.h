@@ -22,7 +22,7 @@ enum { PARTITIONS_MAX = 64 };
 /* One leadership of one partition. */
 struct leadership {
     uint32_t partition;
-    uint64_t group_id; /* changes when the partition's history is cut by a forced recovery */
+    uint64_t group_id; /* changes when the partition's log is cut by a forced recovery */
     uint64_t epoch;    /* higher than that of all earlier leaderships with this group id */
 };
 

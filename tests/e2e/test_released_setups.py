@@ -28,11 +28,11 @@ def program_of(version: str) -> str | None:
 
 
 class Setups(Workers):
-    def after(self, history: str, settings: dict[str, object]) -> Node:
+    def after(self, past: str, settings: dict[str, object]) -> Node:
         """A node whose data directory has been run by these versions, one after the other."""
         self.needs_covey()
         node: Node = self.node(settings, start=False)
-        for version in history.split():
+        for version in past.split():
             node.stop()
             node.program = program_of(version)
             node.start()
@@ -56,8 +56,8 @@ class Setups(Workers):
 class TestOneNode(Setups):
     def test_the_limit_of_a_users_queues_drops_no_job(self) -> None:
         delivered = {}
-        for history in FRESH:
-            node = self.after(history, {"limits.user.max_queued_bytes": "100KB"})
+        for past in FRESH:
+            node = self.after(past, {"limits.user.max_queued_bytes": "100KB"})
             worker = self.worker(node, "worker", is_persistent=True, username="app", window=32)
             until(lambda: self.rows(node, "members", GROUP), WAIT, "the worker has joined")
             worker.client.disconnect()
@@ -68,44 +68,44 @@ class TestOneNode(Setups):
             waiting = self.rows(node, "list")[0]["backlog"]
             worker.reconnect(node)
             work([worker], lambda: len(worker.done) == waiting)
-            delivered[history] = len(set(worker.done))
+            delivered[past] = len(set(worker.done))
         self.assertLess(delivered.pop("0.3.0"), 110)
         self.assertEqual(delivered, {"0.2.0": 500, "new": 500})
 
     def test_a_named_group_collects_without_members_as_its_last_release_did(self) -> None:
         found = {}
-        for history in FRESH + UPGRADED:
-            node = self.after(history, jobs_have(max_attempts=5, max_backlog_len=24))
+        for past in FRESH + UPGRADED:
+            node = self.after(past, jobs_have(max_attempts=5, max_backlog_len=24))
             self.leave_behind(node)
             codes = self.codes(node, "orders/1", 30)
             worker = self.worker(node, "next")
             work([worker], lambda: len(worker.done) == codes[0])
             submit(self.publisher(node), [100])
             work([worker], lambda: 100 in worker.done)
-            found[history] = codes, len(worker.done) - 1
+            found[past] = codes, len(worker.done) - 1
         older, newer = ({0x10: 30}, 0), ({0: 24, 0x97: 6}, 24)
         self.assertEqual(found, {"0.2.0": older, "0.3.0": newer, "new": newer, "0.2.0 new": older, "0.2.0 0.3.0 new": newer})
 
     def test_a_slow_job_ends_where_it_did_in_0_2_0(self) -> None:
         """Each worker is alone in its group. The one with a window of 1 has no room for another job."""
-        nodes = {history: self.after(history, jobs_have(ack_timeout="1s")) for history in (*FRESH, "0.2.0 new")}
+        nodes = {past: self.after(past, jobs_have(ack_timeout="1s")) for past in (*FRESH, "0.2.0 new")}
         nodes["new, set to true"] = self.after("new", {**jobs_have(ack_timeout="1s"), DISCONNECT: "true"})
-        workers = {(history, window): self.worker(node, f"w{window}", is_persistent=True, window=window, takes=never,
+        workers = {(past, window): self.worker(node, f"w{window}", is_persistent=True, window=window, takes=never,
                                                   subscription=f"$share/jobs/{window}")
-                   for history, node in nodes.items() for window in (32, 1)}
-        for (history, window), worker in workers.items():
-            self.codes(nodes[history], str(window))
+                   for past, node in nodes.items() for window in (32, 1)}
+        for (past, window), worker in workers.items():
+            self.codes(nodes[past], str(window))
             work([worker], lambda: worker.got)
         work(workers.values(), lambda: workers["new, set to true", 1].client.eof and workers["new, set to true", 32].client.eof)
         looked_again = time.monotonic() + 1.2       # members are looked at once a second
         disconnected = {("0.3.0", 32), ("0.3.0", 1), ("new", 1), ("new, set to true", 32), ("new, set to true", 1)}
         work(workers.values(), lambda: time.monotonic() > looked_again and all(workers[key].client.eof for key in disconnected))
         self.assertEqual({key for key, worker in workers.items() if worker.client.eof}, disconnected)
-        for history, window in workers.keys() - disconnected:
-            worker = workers[history, window]
+        for past, window in workers.keys() - disconnected:
+            worker = workers[past, window]
             worker.client.send(wire.ack(wire.PUBACK, worker.packets[0].pid))
-            until(lambda: [(r["backlog"], r["inflight"]) for r in self.rows(nodes[history], "list") if r["filter"] == str(window)] == [(0, 0)],
-                  WAIT, f"the late acknowledgement counts in {history}")
+            until(lambda: [(r["backlog"], r["inflight"]) for r in self.rows(nodes[past], "list") if r["filter"] == str(window)] == [(0, 0)],
+                  WAIT, f"the late acknowledgement counts in {past}")
 
     def test_the_operator_sees_the_migration_and_overrules_it_for_good(self) -> None:
         node = self.after("0.2.0 new", jobs_have(max_attempts=5))
@@ -133,14 +133,14 @@ class TestOneNode(Setups):
         users = os.path.join(folder, "users")
         passwd("create", "--file", users, "--scram", "--iterations", "4096", "--batch", given="anna:secret\n")
         readiness = {}
-        for history in FRESH:
+        for past in FRESH:
             lock = Port()
             self.addCleanup(lock.free)
-            node = self.after(history, {"authentication.password_file": users, "authentication.jwt.jwks_url": issuer.url,
+            node = self.after(past, {"authentication.password_file": users, "authentication.jwt.jwks_url": issuer.url,
                                         "dashboard.listeners.http.enable": True, "dashboard.listeners.http.bind": f"127.0.0.1:{lock.number}"})
             until(lambda: "jwks_server" in node.ask("alarms", "list"), WAIT, node.log)
             self.connected(node, connect={"username": "anna", "password": b"secret"}, timeout=WAIT)
-            readiness[history] = Api(lock.number).raw("GET", "/readyz").status
+            readiness[past] = Api(lock.number).raw("GET", "/readyz").status
         self.assertEqual(readiness, {"0.2.0": 200, "0.3.0": 503, "new": 200})
 
 

@@ -101,15 +101,15 @@ class Release(TablesCase):
         new.stop()
         old.start()
         self.run_all(old, "devices del bert")
-        keeps_histories = not os.environ.get("COVEY_RELEASED")      # in 0.1.0 the later change wins as a whole
-        if keeps_histories:
+        keeps_lineages = not os.environ.get("COVEY_RELEASED")      # in 0.1.0 the later change wins as a whole
+        if keeps_lineages:
             self.run_all(old, "devices passwd gone another-password", "acl add allow user anna publish later")
         nodes.start([0])
-        self.all_have(nodes, ["anna"], ["later"] * keeps_histories + ["own"])
+        self.all_have(nodes, ["anna"], ["later"] * keeps_lineages + ["own"])
         old.stop()
         old.program = None
         nodes.start([1])
-        self.all_have(nodes, ["anna"], ["later"] * keeps_histories + ["own"])
+        self.all_have(nodes, ["anna"], ["later"] * keeps_lineages + ["own"])
         self.assertNotIn("left out", new.log() + old.log())
 
     def test_a_node_without_http_keeps_obeying_the_acl_over_its_upgrade(self) -> None:

@@ -7,7 +7,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 
-/* The key of a part is its number plus 1. Histories are stored and sent, so the order never changes. */
+/* The key of a part is its number plus 1. Lineages are stored and sent, so the order never changes. */
 enum part { PART_EXISTS, PART_SECRET, PART_ROLE, PART_ENABLE, PART_EXPIRY, PART_REST, PARTS };
 
 static const struct {
@@ -23,22 +23,22 @@ static const struct {
 struct parsed {
     struct merge_version version;
     struct merge_part parts[PARTS];
-    struct merge_history history;
+    struct merge_lineage lineage;
 };
 
-json_t *merge_history_to_json(struct bytes history)
+json_t *merge_lineage_to_json(struct bytes lineage)
 {
-    char hex[2 * MERGE_HISTORY_BYTES_MAX + 1];
-    return json_of_str(sodium_bin2hex(hex, sizeof hex, history.p, history.n));
+    char hex[2 * MERGE_LINEAGE_BYTES_MAX + 1];
+    return json_of_str(sodium_bin2hex(hex, sizeof hex, lineage.p, lineage.n));
 }
 
-struct bytes merge_history_from_json(const json_t *json, struct merge_history *room)
+struct bytes merge_lineage_from_json(const json_t *json, struct merge_lineage *room)
 {
     size_t n = 0;
     if (!json_is_string(json) ||
         sodium_hex2bin(room->p, sizeof room->p, json_string_value(json), json_string_length(json), NULL, &n,
                        NULL) != 0 ||
-        !merge_history_is_valid(bytes_of(room->p, n)))
+        !merge_lineage_is_valid(bytes_of(room->p, n)))
         n = 0;
     return bytes_of(room->p, n);
 }
@@ -85,20 +85,20 @@ static void parse(struct parsed *out, struct account_version v)
     parts[PART_EXPIRY].access = expiry_ms ? expiry_ms : INT64_MAX;
     out->version = (struct merge_version){.stamp = (uint64_t)json_int(v.record, "stamp", 0),
                                           .node = (uint64_t)json_int(v.record, "node", 0),
-                                          .history = merge_history_from_json(v.history, &out->history),
+                                          .lineage = merge_lineage_from_json(v.lineage, &out->lineage),
                                           .parts = parts,
                                           .parts_n = account_is_gone(v.record) ? 0 : PARTS};
 }
 
-json_t *account_history_make(struct account_version before, json_t *record)
+json_t *account_lineage_make(struct account_version before, json_t *record)
 {
     struct parsed was, now;
-    struct merge_history history;
+    struct merge_lineage lineage;
     if (before.record)
         parse(&was, before);
     parse(&now, (struct account_version){.record = record});
-    merge_history_make(&history, before.record ? &was.version : NULL, &now.version);
-    return merge_history_to_json(bytes_of(history.p, history.n));
+    merge_lineage_make(&lineage, before.record ? &was.version : NULL, &now.version);
+    return merge_lineage_to_json(bytes_of(lineage.p, lineage.n));
 }
 
 /* A tombstone has no fields to contribute: one of the two versions is then taken as a whole. */
@@ -126,11 +126,11 @@ bool account_combine(struct account_version earlier, struct account_version late
     parse(&a, earlier);
     parse(&b, later);
     if (!merge_versions(&a.version, &b.version, &r)) {
-        *out = (struct account_version){json_incref(later.record), json_incref(later.history)};
+        *out = (struct account_version){json_incref(later.record), json_incref(later.lineage)};
         return r.is_conflict;
     }
     out->record = record_build(&r, earlier.record, later.record, &a);
-    out->history = merge_history_to_json(bytes_of(r.history.p, r.history.n));
+    out->lineage = merge_lineage_to_json(bytes_of(r.lineage.p, r.lineage.n));
     json_put(out->record, "stamp", json_of_u64(r.stamp));
     json_put(out->record, "node", json_of_u64(r.node));
     free(r.parts);

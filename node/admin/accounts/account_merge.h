@@ -5,7 +5,7 @@
 /* Applies node/kit/merge.h to the records of account_table.h. The parts of a record are its existence, its
  * password or secret, its role, its switch `enable`, its expiry, and all other fields together.
  *
- * A history is a JSON string in hex. It is kept beside its record, so that earlier releases never copy it
+ * A lineage is a JSON string in hex. It is kept beside its record, so that earlier releases never copy it
  * into a change that it does not describe. */
 
 #include "node/admin/kit/json.h"
@@ -13,15 +13,15 @@
 
 struct account_version {
     json_t *record;  /* a tombstone too */
-    json_t *history; /* NULL: none */
+    json_t *lineage; /* NULL: none */
 };
 
-json_t *merge_history_to_json(struct bytes history);
-/* Returns a view of `room`; it is empty if `json` is no valid history. */
-struct bytes merge_history_from_json(const json_t *json, struct merge_history *room);
+json_t *merge_lineage_to_json(struct bytes lineage);
+/* Returns a view of `room`; it is empty if `json` is no valid lineage. */
+struct bytes merge_lineage_from_json(const json_t *json, struct merge_lineage *room);
 
-/* Returns the history of `record`, a change that this node makes. before.record NULL: a new record. */
-json_t *account_history_make(struct account_version before, json_t *record);
+/* Returns the lineage of `record`, a change that this node makes. before.record NULL: a new record. */
+json_t *account_lineage_make(struct account_version before, json_t *record);
 /* Merges two versions. `out` gets its own references; out->record is later.record if that one stands. Returns
  * true if the versions are in conflict. */
 bool account_combine(struct account_version earlier, struct account_version later,

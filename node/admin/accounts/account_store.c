@@ -7,42 +7,42 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* The history of a record is stored as "history/KIND/NAME": {"stamp": of the record, "history"}. Earlier
+/* The lineage of a record is stored as "history/KIND/NAME": {"stamp": of the record, "history"}. Earlier
  * releases do not read that key, and leave it behind when they change the record. */
-static struct bytes history_key(uint8_t room[STORE_KEY_MAX], enum account_kind kind, const char *name)
+static struct bytes lineage_key(uint8_t room[STORE_KEY_MAX], enum account_kind kind, const char *name)
 {
     snprintf((char *)room, STORE_KEY_MAX, "history/%s/%s", account_kind_name(kind), name);
     return bytes_str((char *)room);
 }
 
-json_t *account_history_load(struct store_reader *r, enum account_kind kind, const char *name,
+json_t *account_lineage_load(struct store_reader *r, enum account_kind kind, const char *name,
                              const json_t *record)
 {
     uint8_t key[STORE_KEY_MAX];
     struct bytes value;
-    if (store_get(r, STORE_META, history_key(key, kind, name), &value) != OK)
+    if (store_get(r, STORE_META, lineage_key(key, kind, name), &value) != OK)
         return NULL;
     json_t *o = json_loadb((const char *)value.p, value.n, 0, NULL);
     bool is_current = json_equal(json_object_get(o, "stamp"), json_object_get(record, "stamp"));
-    json_t *history = is_current ? json_incref(account_item_version(o).history) : NULL;
+    json_t *lineage = is_current ? json_incref(account_item_version(o).lineage) : NULL;
     json_decref(o);
-    return history;
+    return lineage;
 }
 
-void account_history_store(struct store_batch *batch, enum account_kind kind, const char *name,
+void account_lineage_store(struct store_batch *batch, enum account_kind kind, const char *name,
                            struct account_version v)
 {
     uint8_t key[STORE_KEY_MAX];
     size_t n;
-    if (!v.history) {
-        store_batch_del(batch, STORE_META, history_key(key, kind, name));
+    if (!v.lineage) {
+        store_batch_del(batch, STORE_META, lineage_key(key, kind, name));
         return;
     }
     json_t *o = json_object();
     json_put(o, "stamp", json_incref(json_object_get(v.record, "stamp")));
-    json_put(o, "history", json_incref(v.history));
+    json_put(o, "history", json_incref(v.lineage));
     char *text = json_text(o, &n);
-    store_batch_put(batch, STORE_META, history_key(key, kind, name), bytes_of(text, n));
+    store_batch_put(batch, STORE_META, lineage_key(key, kind, name), bytes_of(text, n));
     free(text);
     json_decref(o);
 }

@@ -21,7 +21,7 @@ void account_table_init(struct account_table *t)
     for (int k = 0; k < ACCOUNT_KINDS; k++) {
         t->all[k] = json_object();
         t->gone[k] = json_object();
-        t->histories[k] = json_object();
+        t->lineages[k] = json_object();
     }
     t->users = json_incref(t->all[ACCOUNT_USER]);
     t->saved[0] = 0;
@@ -33,7 +33,7 @@ void account_table_fini(struct account_table *t)
     for (int k = 0; k < ACCOUNT_KINDS; k++) {
         json_decref(t->all[k]);
         json_decref(t->gone[k]);
-        json_decref(t->histories[k]);
+        json_decref(t->lineages[k]);
     }
 }
 
@@ -170,17 +170,17 @@ struct account_version account_table_version(const struct account_table *t, enum
 {
     json_t *record = json_object_get(t->all[kind], name);
     return (struct account_version){record ? record : json_object_get(t->gone[kind], name),
-                                    json_object_get(t->histories[kind], name)};
+                                    json_object_get(t->lineages[kind], name)};
 }
 
 void account_table_put(struct account_table *t, enum account_kind kind, const char *name,
                        struct account_version v)
 {
     bool is_gone = account_is_gone(v.record);
-    if (v.history)
-        json_put(t->histories[kind], name, v.history);
+    if (v.lineage)
+        json_put(t->lineages[kind], name, v.lineage);
     else
-        json_object_del(t->histories[kind], name);
+        json_object_del(t->lineages[kind], name);
     json_object_del(is_gone ? t->all[kind] : t->gone[kind], name);
     if (v.record)
         json_put(is_gone ? t->gone[kind] : t->all[kind], name, v.record);
@@ -201,11 +201,11 @@ struct merge_effect account_table_merge(struct account_table *t, enum account_ki
     struct merge_effect out = {0};
     struct account_version known = account_table_version(t, kind, name), both;
     int by = known.record ? rank_compare(v.record, known.record) : 0;
-    if (!by) { /* a version that has come through an earlier release lacks its history */
-        out.is_changed = !known.record || (v.history && !known.history);
+    if (!by) { /* a version that has come through an earlier release lacks its lineage */
+        out.is_changed = !known.record || (v.lineage && !known.lineage);
         if (out.is_changed)
             account_table_put(t, kind, name,
-                              (struct account_version){json_incref(v.record), json_incref(v.history)});
+                              (struct account_version){json_incref(v.record), json_incref(v.lineage)});
         return out;
     }
     out.is_conflict = account_combine(by > 0 ? known : v, by > 0 ? v : known, &both);
@@ -334,17 +334,17 @@ json_t *account_item(enum account_kind kind, const char *name, struct account_ve
     json_put(o, "kind", json_of_str(kind_names[kind]));
     json_put(o, "name", json_of_str(name));
     json_put(o, "record", json_incref(v.record));
-    if (v.history)
-        json_put(o, "history", json_incref(v.history));
+    if (v.lineage)
+        json_put(o, "history", json_incref(v.lineage));
     return o;
 }
 
 struct account_version account_item_version(const json_t *item)
 {
-    struct merge_history room;
-    json_t *history = json_object_get(item, "history");
+    struct merge_lineage room;
+    json_t *lineage = json_object_get(item, "history");
     return (struct account_version){json_object_get(item, "record"),
-                                    merge_history_from_json(history, &room).n ? history : NULL};
+                                    merge_lineage_from_json(lineage, &room).n ? lineage : NULL};
 }
 
 static void each(const struct account_table *t,
@@ -356,10 +356,10 @@ static void each(const struct account_table *t,
     for (int k = 0; k < ACCOUNT_KINDS; k++) {
         json_object_foreach (t->all[k], name, record)
             fn(arg, (enum account_kind)k, name,
-               (struct account_version){record, json_object_get(t->histories[k], name)});
+               (struct account_version){record, json_object_get(t->lineages[k], name)});
         json_object_foreach (t->gone[k], name, record)
             fn(arg, (enum account_kind)k, name,
-               (struct account_version){record, json_object_get(t->histories[k], name)});
+               (struct account_version){record, json_object_get(t->lineages[k], name)});
     }
 }
 

@@ -45,7 +45,7 @@ enum { ACCOUNT_NAME_MAX = 64, ACCOUNT_TOMBSTONES_MAX = 10000 /* of each kind */,
 struct account_table {
     json_t *all[ACCOUNT_KINDS];       /* name -> record */
     json_t *gone[ACCOUNT_KINDS];      /* name -> tombstone */
-    json_t *histories[ACCOUNT_KINDS]; /* name -> history of the record or tombstone, if it has one */
+    json_t *lineages[ACCOUNT_KINDS];  /* name -> lineage of the record or tombstone, if it has one */
     json_t *users;                    /* all users, with the one who was taken back */
     char saved[ACCOUNT_NAME_MAX + 1]; /* that one's name; "": there is an administrator without that */
 };
@@ -75,7 +75,7 @@ void account_past_keep(json_t *user, const json_t *before);
 
 /* What is known of the name, a tombstone too; borrowed. NULL: nothing. */
 const json_t *account_table_get(const struct account_table *t, enum account_kind kind, const char *name);
-/* The record with its history; both are borrowed, and may be NULL. */
+/* The record with its lineage; both are borrowed, and may be NULL. */
 struct account_version account_table_version(const struct account_table *t, enum account_kind kind,
                                              const char *name);
 /* Puts it, whatever is there; without a record, forgets the name. Takes both references. */
@@ -109,7 +109,7 @@ json_t *account_item(enum account_kind kind, const char *name, struct account_ve
 /* The version in an item; borrowed. */
 struct account_version account_item_version(const json_t *item);
 void account_table_items(const struct account_table *t, json_t *out);
-/* The same for the same records, in hex. Histories are not in it: earlier releases have none. */
+/* The same for the same records, in hex. Lineages are not in it: earlier releases have none. */
 void account_table_digest(const struct account_table *t, char out[ACCOUNT_DIGEST_N]);
 
 #endif

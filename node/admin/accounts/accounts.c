@@ -52,7 +52,7 @@ static void stamp_complete(enum account_kind kind, json_t *record)
 struct loading {
     struct store_reader *reader;
     json_t *news;            /* items for the other nodes */
-    struct change *imported; /* takes the histories of imported records; NULL: the start of the node */
+    struct change *imported; /* takes the lineages of imported records; NULL: the start of the node */
 };
 
 static void version_load(struct accounts *a, enum account_kind kind, const char *name, json_t *record,
@@ -60,10 +60,10 @@ static void version_load(struct accounts *a, enum account_kind kind, const char 
 {
     struct account_version v = {.record = json_incref(record)};
     if (l->imported) {
-        v.history = account_history_make(account_table_version(&a->table, kind, name), record);
-        account_history_store(&l->imported->batch, kind, name, v);
+        v.lineage = account_lineage_make(account_table_version(&a->table, kind, name), record);
+        account_lineage_store(&l->imported->batch, kind, name, v);
     } else {
-        v.history = account_history_load(l->reader, kind, name, record);
+        v.lineage = account_lineage_load(l->reader, kind, name, record);
     }
     json_push(l->news, account_item(kind, name, v));
     account_table_put(&a->table, kind, name, v);
@@ -128,7 +128,7 @@ static void version_store(const struct accounts *a, struct store_batch *batch, e
 {
     struct account_version v = account_table_version(&a->table, kind, name);
     account_record_store(batch, kind, name, v.record);
-    account_history_store(batch, kind, name, v);
+    account_lineage_store(batch, kind, name, v);
 }
 
 static void name_forget(struct accounts *a, struct store_batch *batch, enum account_kind kind,
@@ -149,7 +149,7 @@ static void on_revert(void *ctx, const json_t *now, const json_t *before)
         account_table_get(&a->table, kind, name) != json_object_get(now, "record"))
         return;
     account_table_put(&a->table, kind, name,
-                      (struct account_version){json_incref(past.record), json_incref(past.history)});
+                      (struct account_version){json_incref(past.record), json_incref(past.lineage)});
     settle(a);
 }
 
@@ -185,7 +185,7 @@ static void put(struct accounts *a, enum account_kind kind, const char *name, js
     struct change *c = change_new(&a->changes);
     struct account_version before = account_table_version(&a->table, kind, name), now = {.record = record};
     if (!json_bool(record, "first", false)) /* the user of a first start gives way as a whole */
-        now.history = account_history_make(before, record);
+        now.lineage = account_lineage_make(before, record);
     change_add(c, account_item(kind, name, now), before.record ? account_item(kind, name, before) : NULL);
     account_table_put(&a->table, kind, name, now);
     version_store(a, &c->batch, kind, name);

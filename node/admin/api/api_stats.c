@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_parts.h"
 #include "node/admin/api_call.h"
-#include "node/admin/kit/history.h"
+#include "node/admin/kit/samples.h"
 #include "node/admin/kit/numbers.h"
 #include "node/admin/routes.h"
 #include "proto/base/clock.h"
@@ -84,31 +84,31 @@ static void current_merge(struct api_call *c)
     api_reply(c, 200, sum);
 }
 
-static uint64_t history_from_ms(const struct api_call *c)
+static uint64_t samples_from_ms(const struct api_call *c)
 {
     uint64_t now = wall_ms(), ms = (uint64_t)json_int(c->query, "latest", 3600) * 1000;
     return now > ms ? now - ms : 0;
 }
 
-static struct history *history_wanted(const struct api_call *c)
+static struct samples *samples_wanted(const struct api_call *c)
 {
-    bool is_long = json_int(c->query, "every", 0) * 1000 > HISTORY_INTERVAL_MS;
-    return is_long ? history_eras(c->api->history) : c->api->history;
+    bool is_long = json_int(c->query, "every", 0) * 1000 > SAMPLES_INTERVAL_MS;
+    return is_long ? samples_eras(c->api->samples) : c->api->samples;
 }
 
-static void history(struct api_call *c)
+static void samples(struct api_call *c)
 {
-    api_reply(c, 200, history_of(history_wanted(c), api_node_name(c), history_from_ms(c)));
+    api_reply(c, 200, samples_of(samples_wanted(c), api_node_name(c), samples_from_ms(c)));
 }
 
 /* A node that does not answer is still in the past. One of an older version tells its samples only here. */
-static void history_merge_parts(struct api_call *c)
+static void samples_merge_parts(struct api_call *c)
 {
     json_t *part;
     size_t i;
     json_array_foreach ((json_t *)(uintptr_t)c->parts, i, part)
-        history_take(history_wanted(c), json_str(part, "node"), json_object_get(part, "answer"));
-    api_reply(c, 200, history_sum(history_wanted(c), history_from_ms(c)));
+        samples_take(samples_wanted(c), json_str(part, "node"), json_object_get(part, "answer"));
+    api_reply(c, 200, samples_sum(samples_wanted(c), samples_from_ms(c)));
 }
 
 /* ---- the table ------------------------------------------------------------------------------------ */
@@ -166,9 +166,9 @@ const struct api_route api_routes_stats[] = {
           "Rates and counts now")},
     {READ("/monitor_current/nodes/{node}", API_NODE, current, NULL, NULL, API_ONE, &rates_shape,
           "Rates and counts of one node")},
-    {READ("/monitor", API_ALL, history, history_merge_parts, latest_query, API_LIST, &sample_shape,
+    {READ("/monitor", API_ALL, samples, samples_merge_parts, latest_query, API_LIST, &sample_shape,
           "Rates and counts over time")},
-    {READ("/monitor/nodes/{node}", API_NODE, history, NULL, latest_query, API_LIST, &sample_shape,
+    {READ("/monitor/nodes/{node}", API_NODE, samples, NULL, latest_query, API_LIST, &sample_shape,
           "Rates and counts of one node over time")},
     {0},
 };

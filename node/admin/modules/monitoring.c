@@ -50,37 +50,37 @@ const struct admin_module node_module = {
 
 /* ---- statistics, and the samples of the dashboard's charts ---- */
 
-/* The state is the API, which has the history and the monitor for the routes. */
+/* The state is the API, which has the samples and the monitor for the routes. */
 static void *stats_start(struct admin_env *env)
 {
-    env->api->history = history_new();
+    env->api->samples = samples_new();
     return env->api;
 }
 
 static void stats_ready(struct admin_env *env)
 {
     struct api *a = env->api;
-    a->monitor = monitor_new(env, a->history, a->replica);
+    a->monitor = monitor_new(env, a->samples, a->replica);
 }
 
 static void stats_free(struct admin_env *env)
 {
     const struct api *a = module_state(env, &stats_module);
     monitor_free(a->monitor);
-    history_free(a->history);
+    samples_free(a->samples);
 }
 
-static void samples_items(void *history, const bool *buckets, json_t *out)
+static void sample_table_items(void *samples, const bool *buckets, json_t *out)
 {
     (void)buckets;
-    history_items(history, out);
+    samples_items(samples, out);
 }
 
-static void samples_take(void *history, const json_t *items)
+static void sample_table_take(void *samples, const json_t *items)
 {
     for (size_t i = 0; i < json_array_size(items); i++)
         if (table_item_is(json_array_get(items, i), "sample"))
-            history_merge(history, json_array_get(items, i));
+            samples_merge(samples, json_array_get(items, i));
 }
 
 static struct table samples_table(struct admin_env *env, struct replica *r)
@@ -89,9 +89,9 @@ static struct table samples_table(struct admin_env *env, struct replica *r)
     return (struct table){.name = TABLE_SAMPLES,
                           .sync = TABLE_SYNC_ON_LINK,
                           .crosses_clusters = true,
-                          .ctx = env->api->history,
-                          .items = samples_items,
-                          .merge = samples_take};
+                          .ctx = env->api->samples,
+                          .items = sample_table_items,
+                          .merge = sample_table_take};
 }
 
 const struct admin_module stats_module = {

@@ -219,10 +219,10 @@ bool ban_validate(struct rpc_ban *b, char text[IP_TEXT_N], char *why, size_t n)
 static void change(struct shard *sh, struct rpc_ban *b)
 {
     struct rpc_bans m = {.items = b, .n = 1};
-    struct merge_history history;
+    struct merge_lineage lineage;
     b->stamp = hlc_now(&sh->node->hlc, sh->wall_ms);
     b->node = sh->node->tag;
-    bans_history_make(&sh->bans, b, &history);
+    bans_lineage_make(&sh->bans, b, &lineage);
     take(sh, &m);
     if (m.n)
         cluster_tell(sh, *b);

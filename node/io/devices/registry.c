@@ -21,7 +21,7 @@ struct entry {
     struct registry_record m;
     uint64_t digest;
     uint32_t bucket;
-    uint8_t data[]; /* name, history, value, NUL */
+    uint8_t data[]; /* name, lineage, value, NUL */
 };
 
 struct table {
@@ -57,11 +57,11 @@ static uint64_t hash_of(struct bytes a, struct bytes b, struct bytes c)
 static struct entry *entry_new(const struct registry_record *m)
 {
     uint8_t key[STORE_KEY_MAX], head[REGISTRY_HEAD_N];
-    struct entry *e = mem_alloc(sizeof *e + m->name.n + m->history.n + m->value.n + 1);
+    struct entry *e = mem_alloc(sizeof *e + m->name.n + m->lineage.n + m->value.n + 1);
     uint8_t *at = e->data;
     *e = (struct entry){.m = *m};
     e->m.name = bytes_keep(&at, m->name);
-    e->m.history = bytes_keep(&at, m->history);
+    e->m.lineage = bytes_keep(&at, m->lineage);
     e->m.value = bytes_keep(&at, m->value);
     *at = 0;
     struct bytes whole = registry_key(m, key);
@@ -226,9 +226,9 @@ struct merge_effect registry_merge(struct registry *r, const struct registry_rec
     struct registry_combined both;
     const struct registry_record *known = registry_known(r, m->kind, m->name);
     int by = known ? rank_cmp(m, known) : 0;
-    if (!by) { /* a version that has come through an earlier release lacks its history */
+    if (!by) { /* a version that has come through an earlier release lacks its lineage */
         out.is_changed =
-            known ? m->history.n && !known->history.n : r->tables[m->kind].n < REGISTRY_RECORDS_MAX;
+            known ? m->lineage.n && !known->lineage.n : r->tables[m->kind].n < REGISTRY_RECORDS_MAX;
         if (out.is_changed)
             replace(r, m, batch);
         return out;
@@ -434,7 +434,7 @@ void registry_rules_set(const struct registry *r, struct acl_file *f, struct log
 static void record_load(struct registry *r, const struct store_walk *w, struct store_batch *imported)
 {
     struct registry_record m;
-    struct merge_history history;
+    struct merge_lineage lineage;
     if (!registry_record_read(w->reader, w->key, w->value, &m)) {
         LOG(r->log, LOG_ERROR, "devices record damaged");
         return;
@@ -443,8 +443,8 @@ static void record_load(struct registry *r, const struct store_walk *w, struct s
     if (known && rank_cmp(&m, known) <= 0)
         return;
     if (imported) {
-        registry_history_make(&m, known, &history);
-        registry_history_store(imported, &m);
+        registry_lineage_make(&m, known, &lineage);
+        registry_lineage_store(imported, &m);
     }
     put(r, &m);
 }

@@ -43,14 +43,14 @@ struct registry_record {
     bool is_gone;         /* a tombstone: value is empty */
     uint64_t stamp;       /* node/kit/hlc.h */
     uint64_t node;        /* a number for this life of the node that made the change */
-    struct bytes history; /* node/kit/merge.h; n 0: none */
+    struct bytes lineage; /* node/kit/merge.h; n 0: none */
 };
 
 struct registry *registry_new(struct log_sink *log);
 void registry_free(struct registry *r); /* NULL is fine */
 /* Reads what was stored. ERR_IO, ERR_CORRUPT: the store cannot be read; damaged records are logged. */
 MUST_USE enum err registry_load(struct registry *r, struct store *store);
-/* Reads what registry_restore() has stored, as changes of this node; their histories go into the batch. */
+/* Reads what registry_restore() has stored, as changes of this node; their lineages go into the batch. */
 MUST_USE enum err registry_load_imported(struct registry *r, struct store *store, struct store_batch *batch);
 
 /* registry_load(), and brings the rules into force: before clients come. */

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-/* Keys of the parts of a user. Histories are stored and sent, so the numbers never change. */
+/* Keys of the parts of a user. Lineages are stored and sent, so the numbers never change. */
 enum { PART_EXISTS = 1, PART_PASSWORD = 2, PART_SUPERUSER = 3, USER_PARTS = 3 };
 
 static uint32_t entries_split(struct bytes acl, struct merge_part *out)
@@ -36,25 +36,25 @@ static struct merge_part *version_of(const struct registry_record *m, struct mer
     } else if (n) {
         entries_split(m->value, parts);
     }
-    *out = (struct merge_version){m->stamp, m->node, m->history, parts, n};
+    *out = (struct merge_version){m->stamp, m->node, m->lineage, parts, n};
     return parts;
 }
 
-void registry_history_make(struct registry_record *after, const struct registry_record *before,
-                           struct merge_history *room)
+void registry_lineage_make(struct registry_record *after, const struct registry_record *before,
+                           struct merge_lineage *room)
 {
     struct merge_version was, now;
     struct merge_part *was_parts = before ? version_of(before, &was) : NULL;
     struct merge_part *now_parts = version_of(after, &now);
-    merge_history_make(room, before ? &was : NULL, &now);
-    after->history = bytes_of(room->p, room->n);
+    merge_lineage_make(room, before ? &was : NULL, &now);
+    after->lineage = bytes_of(room->p, room->n);
     free(was_parts);
     free(now_parts);
 }
 
 uint64_t registry_created(const struct registry_record *user)
 {
-    return merge_history_last(user->history, PART_EXISTS);
+    return merge_lineage_last(user->lineage, PART_EXISTS);
 }
 
 /* out->record begins as the live one of the two versions, if there is only one. */
@@ -104,11 +104,11 @@ static void acl_build(struct registry_combined *out, bool has_tombstone)
     if (size <= REGISTRY_RULES_BYTES_MAX)
         return;
     struct registry_record whole = out->record;
-    struct merge_history history = out->result.history;
-    whole.history = bytes_of(history.p, history.n);
+    struct merge_lineage lineage = out->result.lineage;
+    whole.lineage = bytes_of(lineage.p, lineage.n);
     out->record.value =
         entries_join(&out->result, out->entries + size, size, size - REGISTRY_RULES_BYTES_MAX);
-    registry_history_make(&out->record, &whole, &out->result.history);
+    registry_lineage_make(&out->record, &whole, &out->result.lineage);
 }
 
 bool registry_combine(const struct registry_record *earlier, const struct registry_record *later,
@@ -122,7 +122,7 @@ bool registry_combine(const struct registry_record *earlier, const struct regist
         out->record = later->is_gone ? *earlier : *later;
         out->record.stamp = out->result.stamp;
         out->record.node = out->result.node;
-        out->record.history = bytes_of(out->result.history.p, out->result.history.n);
+        out->record.lineage = bytes_of(out->result.lineage.p, out->result.lineage.n);
         if (later->kind == REGISTRY_USER)
             user_build(out);
         else

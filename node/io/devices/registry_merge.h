@@ -8,9 +8,9 @@
 #include "node/io/devices/registry.h"
 #include "node/kit/merge.h"
 
-/* Sets after->history, which points into `room`, for a change of this node. before NULL: a new record. */
-void registry_history_make(struct registry_record *after, const struct registry_record *before,
-                           struct merge_history *room);
+/* Sets after->lineage, which points into `room`, for a change of this node. before NULL: a new record. */
+void registry_lineage_make(struct registry_record *after, const struct registry_record *before,
+                           struct merge_lineage *room);
 
 /* `created` of struct registry_account, for a user that exists. */
 uint64_t registry_created(const struct registry_record *user);

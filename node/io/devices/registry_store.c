@@ -3,9 +3,9 @@
 
 #include "node/kit/merge.h"
 
-enum { GONE = 1, SUPERUSER = 2, HAS_HISTORY = 4 };
+enum { GONE = 1, SUPERUSER = 2, HAS_LINEAGE = 4 };
 
-static const char prefix[] = "devices/", history_prefix[] = "history/devices/";
+static const char prefix[] = "devices/", lineage_prefix[] = "history/devices/";
 
 struct bytes registry_prefix(void)
 {
@@ -33,13 +33,13 @@ void registry_head_put(const struct registry_record *m, uint8_t head[REGISTRY_HE
     head[REGISTRY_HEAD_N - 1] = (uint8_t)((m->is_gone ? GONE : 0) | (m->is_superuser ? SUPERUSER : 0));
 }
 
-void registry_history_store(struct store_batch *batch, const struct registry_record *m)
+void registry_lineage_store(struct store_batch *batch, const struct registry_record *m)
 {
     uint8_t key[STORE_KEY_MAX];
-    if (m->history.n <= merge_history_empty().n)
+    if (m->lineage.n <= merge_lineage_empty().n)
         return;
-    uint8_t *at = store_batch_reserve(batch, STORE_META, key_of(history_prefix, m, key), 8 + m->history.n);
-    bytes_put(be64_put(at, m->stamp), m->history);
+    uint8_t *at = store_batch_reserve(batch, STORE_META, key_of(lineage_prefix, m, key), 8 + m->lineage.n);
+    bytes_put(be64_put(at, m->stamp), m->lineage);
 }
 
 void registry_record_store(struct store_batch *batch, const struct registry_record *m)
@@ -47,22 +47,22 @@ void registry_record_store(struct store_batch *batch, const struct registry_reco
     uint8_t key[STORE_KEY_MAX];
     uint8_t *at = store_batch_reserve(batch, STORE_META, registry_key(m, key), REGISTRY_HEAD_N + m->value.n);
     registry_head_put(m, at);
-    at[REGISTRY_HEAD_N - 1] |= m->history.n ? HAS_HISTORY : 0;
+    at[REGISTRY_HEAD_N - 1] |= m->lineage.n ? HAS_LINEAGE : 0;
     bytes_put(at + REGISTRY_HEAD_N, m->value);
-    registry_history_store(batch, m);
+    registry_lineage_store(batch, m);
 }
 
 void registry_record_delete(struct store_batch *batch, const struct registry_record *m)
 {
     uint8_t key[STORE_KEY_MAX];
     store_batch_del(batch, STORE_META, key_of(prefix, m, key));
-    store_batch_del(batch, STORE_META, key_of(history_prefix, m, key));
+    store_batch_del(batch, STORE_META, key_of(lineage_prefix, m, key));
 }
 
 void registry_records_delete(struct store_batch *batch)
 {
     store_batch_del_prefix(batch, STORE_META, bytes_str(prefix));
-    store_batch_del_prefix(batch, STORE_META, bytes_str(history_prefix));
+    store_batch_del_prefix(batch, STORE_META, bytes_str(lineage_prefix));
 }
 
 /* ---- reading -------------------------------------------------------------------------------------- */
@@ -80,8 +80,8 @@ static bool entry_read(struct bytes behind, struct bytes value, struct registry_
                                   .node = be64_get(value.p + 8),
                                   .is_gone = flags & GONE,
                                   .is_superuser = flags & SUPERUSER};
-    if (flags & HAS_HISTORY)
-        m->history = merge_history_empty();
+    if (flags & HAS_LINEAGE)
+        m->lineage = merge_lineage_empty();
     return !registry_judge(m);
 }
 
@@ -93,10 +93,10 @@ bool registry_record_read(struct store_reader *reader, struct bytes key, struct 
     uint32_t n = registry_prefix().n;
     if (!entry_read(bytes_of(key.p + n, key.n - n), value, out))
         return false;
-    if (out->history.n && store_get(reader, STORE_META, key_of(history_prefix, out, room), &stored) == OK &&
+    if (out->lineage.n && store_get(reader, STORE_META, key_of(lineage_prefix, out, room), &stored) == OK &&
         stored.n > 8 && be64_get(stored.p) == out->stamp &&
-        merge_history_is_valid(bytes_of(stored.p + 8, stored.n - 8)))
-        out->history = bytes_of(stored.p + 8, stored.n - 8);
+        merge_lineage_is_valid(bytes_of(stored.p + 8, stored.n - 8)))
+        out->lineage = bytes_of(stored.p + 8, stored.n - 8);
     return true;
 }
 
@@ -121,6 +121,6 @@ void registry_restore(struct store_batch *batch, struct bytes behind, struct byt
         return;
     m.stamp = stamp;
     m.node = node;
-    m.history = merge_history_empty(); /* registry_load_imported() completes it */
+    m.lineage = merge_lineage_empty(); /* registry_load_imported() completes it */
     registry_record_store(batch, &m);
 }

@@ -281,7 +281,7 @@ static void a_new_user_is_told_from_a_restored_one(void **state)
     assert_false(credential_is_of_new_user(row, true, moved));
     assert_false(credential_is_of_new_user(row, true, second));
     assert_true(credential_is_of_new_user(first, false, second));
-    assert_false(credential_is_of_new_user(second, false, first)); /* from a backup, without its history */
+    assert_false(credential_is_of_new_user(second, false, first)); /* from a backup, without its lineage */
 }
 
 static void a_credential_keeps_its_stored_form(void **state)

@@ -178,7 +178,7 @@ static void what_is_no_record(void **state)
 static void long_acl_put(struct registry *r, char letter, uint64_t stamp)
 {
     static char text[REGISTRY_RULES_BYTES_MAX];
-    struct merge_history history;
+    struct merge_lineage lineage;
     int n = snprintf(text, sizeof text, "deny publish %c/valve\n", letter);
     for (int i = 0; i < 100; i++)
         n += snprintf(text + n, sizeof text - (size_t)n, "allow publish %c/%0400d\n", letter, i);
@@ -187,7 +187,7 @@ static void long_acl_put(struct registry *r, char letter, uint64_t stamp)
                                 .value = bytes_str(text),
                                 .stamp = stamp,
                                 .node = stamp};
-    registry_history_make(&m, NULL, &history);
+    registry_lineage_make(&m, NULL, &lineage);
     assert_true(merge(r, m));
 }
 

@@ -23,7 +23,7 @@ enum { RIGHTS = PARTS + ALLOWS * DENIALS };
 
 struct replica {
     uint64_t stamp, node;
-    struct merge_history history;
+    struct merge_lineage lineage;
     struct merge_part parts[PARTS];
     uint32_t n;
     bool knows[CHANGES_MAX]; /* the model: changes that this version descends from */
@@ -59,7 +59,7 @@ static struct merge_part part_of(uint32_t number)
 
 static struct merge_version version_of(const struct replica *r)
 {
-    return (struct merge_version){r->stamp, r->node, bytes_of(r->history.p, r->history.n), r->parts, r->n};
+    return (struct merge_version){r->stamp, r->node, bytes_of(r->lineage.p, r->lineage.n), r->parts, r->n};
 }
 
 static uint32_t place_of(const struct replica *r, uint32_t number)
@@ -127,7 +127,7 @@ static void commit(uint32_t i, struct replica *after)
     after->stamp = w.clocks[i];
     after->node = w.lives[i];
     struct merge_version was = version_of(r), now = version_of(after);
-    merge_history_make(&after->history, &was, &now);
+    merge_lineage_make(&after->lineage, &was, &now);
     c->revoked = rights_of(r) & ~rights_of(after);
     for (uint32_t a = 0; a < ALLOWS; a++) /* removing an entry revokes that entry, and changes no order */
         if (c->revoked & 1u << (FIELDS + a))
@@ -172,7 +172,7 @@ static bool receive(struct replica *to, const struct replica *from)
     bool is_new = merge_versions(&earlier, &later, &r);
     w.conflicts += r.is_conflict;
     if (is_new) {
-        next = (struct replica){.stamp = r.stamp, .node = r.node, .history = r.history, .n = r.parts_n};
+        next = (struct replica){.stamp = r.stamp, .node = r.node, .lineage = r.lineage, .n = r.parts_n};
         for (uint32_t p = 0; p < r.parts_n; p++)
             next.parts[p] = *r.parts[p];
         free(r.parts);
@@ -184,7 +184,7 @@ static bool receive(struct replica *to, const struct replica *from)
     return is_new || by > 0;
 }
 
-/* All nodes begin with a record of a release that kept no history. */
+/* All nodes begin with a record of a release that kept no lineage. */
 static void world_begin(uint64_t seed)
 {
     struct replica first = {.stamp = 1};
@@ -251,7 +251,7 @@ static void any_order_converges_and_undoes_no_revocation(void **state)
     assert_true(conflicts > 1000);
 }
 
-static void compacted_histories_undo_no_revocation(void **state)
+static void compacted_lineages_undo_no_revocation(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 2; seed++)
@@ -280,7 +280,7 @@ static void changes_of_different_parts_are_both_kept(void **state)
     assert_true(w.conflicts > 0);
 }
 
-static void without_a_history_the_later_version_stands(void **state)
+static void without_a_lineage_the_later_version_stands(void **state)
 {
     struct merge_result r;
     (void)state;
@@ -289,7 +289,7 @@ static void without_a_history_the_later_version_stands(void **state)
     w.nodes[1].stamp = w.nodes[0].stamp + 1;
     struct merge_version ours = version_of(&w.nodes[0]), old = version_of(&w.nodes[1]);
     assert_false(merge_versions(&ours, &old, &r));
-    old.history = bytes_str("\1damaged");
+    old.lineage = bytes_str("\1damaged");
     assert_false(merge_versions(&ours, &old, &r));
     assert_false(r.is_conflict);
 }
@@ -298,9 +298,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_order_converges_and_undoes_no_revocation),
-        cmocka_unit_test(compacted_histories_undo_no_revocation),
+        cmocka_unit_test(compacted_lineages_undo_no_revocation),
         cmocka_unit_test(changes_of_different_parts_are_both_kept),
-        cmocka_unit_test(without_a_history_the_later_version_stands),
+        cmocka_unit_test(without_a_lineage_the_later_version_stands),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -89,14 +89,14 @@ static void check(const struct model *m, struct store *s)
 
 /* ---- against the model ---- */
 
-struct history {
+struct workload {
     struct model now;
     struct store_batch lazy; /* the commits since the last one that is durable for sure */
     struct model durable;
     uint32_t commits; /* each stores its number */
 };
 
-static void history_commit(struct history *h, struct store *s, struct random *r)
+static void workload_commit(struct workload *h, struct store *s, struct random *r)
 {
     const enum store_way way = random_below(r, 40) ? STORE_AT_REST + random_below(r, 3) : STORE_TO_TABLES;
     store_batch_reset(&batch);
@@ -121,7 +121,7 @@ static void history_commit(struct history *h, struct store *s, struct random *r)
 }
 
 /* A crash leaves the last durable commit, or a whole lazy one behind it. */
-static void history_crash(struct history *h, struct store *s)
+static void workload_crash(struct workload *h, struct store *s)
 {
     struct store_op op;
     struct store_reader *r;
@@ -147,7 +147,7 @@ static void history_crash(struct history *h, struct store *s)
 static void run_model(uint64_t seed)
 {
     struct random r = random_of(seed);
-    struct history h = {0};
+    struct workload h = {0};
     struct pinned pinned;
     struct store *s = store_new_mem();
     uint32_t journaled_n = 0;
@@ -156,14 +156,14 @@ static void run_model(uint64_t seed)
     pinned_begin(&pinned, s, &h.now);
     for (int round = 0; round < 150; round++) {
         store_journal_set(s, 60000u << seed % 4 * 2, random_below(&r, 50) ? format_max : 2);
-        history_commit(&h, s, &r);
+        workload_commit(&h, s, &r);
         journaled_n += !store_journal_is_empty(s);
         if (random_below(&r, 20) == 0)
             assert_int_equal(store_journal_flush(s), OK);
         if (random_below(&r, 10) == 0)
             pinned_renew(&pinned, &h.now);
         if (random_below(&r, 15) == 0)
-            history_crash(&h, s);
+            workload_crash(&h, s);
         check(&h.now, s);
     }
     assert_true(journaled_n > 50);

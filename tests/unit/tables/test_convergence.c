@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Random histories of changes, lost messages and partitions, among nodes with and without HTTP, and with the
+/* Random sequences of changes, lost messages and partitions, among nodes with and without HTTP, and with the
  * messages of this and of the last release. */
 #include "tests/unit/series.h"
 #include "tests/unit/tables/world.h"
@@ -49,7 +49,7 @@ static void change(int i, int table, int name, enum deed deed)
             : json_pack("{ss ss ss ss sb sI sI si}", "hash", "h", "role", "viewer", "api_key", "k", "sql",
                         "s", "enable", deed != DEED_DISABLE && json_bool(before.record, "enable", true),
                         "desc", (json_int_t)world.stamp, "stamp", (json_int_t)world.stamp, "node", i);
-    const struct account_version now = {record, account_history_make(before, record)};
+    const struct account_version now = {record, account_lineage_make(before, record)};
     json_t *items = json_pack("[o]", account_item(t->kind, text, now));
     account_table_put(&t->records, t->kind, text, now);
     if (access_of(record) > strictest[table][name])

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/kit/history.h"
+#include "node/admin/kit/samples.h"
 
 #include "cluster/core/member.h"
 #include "node/admin/kit/numbers.h"
@@ -22,12 +22,12 @@ struct series {
     struct sample v[];
 };
 
-struct history {
+struct samples {
     uint64_t interval_ms;
     uint32_t samples_max; /* of a node */
-    struct history *eras; /* NULL: these are they */
+    struct samples *eras; /* NULL: these are they */
     uint64_t until_ms;    /* later ones are not over */
-    struct series *all[HISTORY_NODES_MAX];
+    struct series *all[SAMPLES_NODES_MAX];
     uint32_t n;
 };
 
@@ -36,32 +36,30 @@ const char *sample_name(int value)
     return names[value];
 }
 
-struct history *history_new(void)
+struct samples *samples_new(void)
 {
-    struct history *h = mem_zalloc(sizeof *h), *eras = mem_zalloc(sizeof *eras);
-    *eras = (struct history){.interval_ms = HISTORY_ERA_MS, .samples_max = HISTORY_ERAS_MAX};
-    *h = (struct history){.interval_ms = HISTORY_INTERVAL_MS,
-                          .samples_max = HISTORY_SAMPLES_MAX,
-                          .eras = eras,
-                          .until_ms = UINT64_MAX};
+    struct samples *h = mem_zalloc(sizeof *h), *eras = mem_zalloc(sizeof *eras);
+    *eras = (struct samples){.interval_ms = SAMPLES_ERA_MS, .samples_max = SAMPLES_ERAS_MAX};
+    *h = (struct samples){
+        .interval_ms = SAMPLES_INTERVAL_MS, .samples_max = SAMPLES_MAX, .eras = eras, .until_ms = UINT64_MAX};
     return h;
 }
 
-struct history *history_eras(struct history *h)
+struct samples *samples_eras(struct samples *h)
 {
     return h->eras;
 }
 
-void history_free(struct history *h)
+void samples_free(struct samples *h)
 {
     if (h->eras)
-        history_free(h->eras);
+        samples_free(h->eras);
     for (uint32_t i = 0; i < h->n; i++)
         free(h->all[i]);
     free(h);
 }
 
-static struct series *series_find(const struct history *h, const char *node)
+static struct series *series_find(const struct samples *h, const char *node)
 {
     for (uint32_t i = 0; i < h->n; i++)
         if (strcmp(h->all[i]->node, node) == 0)
@@ -70,7 +68,7 @@ static struct series *series_find(const struct history *h, const char *node)
 }
 
 /* NULL: there are too many, and each of them has samples that are newer. */
-static struct series *series_get(struct history *h, const char *node, uint64_t now_ms)
+static struct series *series_get(struct samples *h, const char *node, uint64_t now_ms)
 {
     struct series *s = series_find(h, node);
     for (uint32_t i = 0; i < h->n && !s; i++) {
@@ -78,7 +76,7 @@ static struct series *series_get(struct history *h, const char *node, uint64_t n
         if (old->v[old->n - 1].at_ms + h->samples_max * h->interval_ms < now_ms)
             s = h->all[i];
     }
-    if (!s && h->n < HISTORY_NODES_MAX)
+    if (!s && h->n < SAMPLES_NODES_MAX)
         s = h->all[h->n++] = mem_zalloc(sizeof *s + h->samples_max * sizeof *s->v);
     if (s && strcmp(s->node, node) != 0) {
         s->n = 0;
@@ -88,7 +86,7 @@ static struct series *series_get(struct history *h, const char *node, uint64_t n
 }
 
 /* The node's sample of this time, which may be a new one, with zeros; NULL: it is too old. */
-static struct sample *sample_get(struct history *h, const char *node, uint64_t at_ms)
+static struct sample *sample_get(struct samples *h, const char *node, uint64_t at_ms)
 {
     struct series *s = series_get(h, node, at_ms);
     uint32_t at = s ? s->n : 0; /* before the first that is newer */
@@ -110,9 +108,9 @@ static struct sample *sample_get(struct history *h, const char *node, uint64_t a
 }
 
 /* What came is added up, or both tell the same; of counts it is the highest. */
-static void era_add(struct history *eras, const char *node, const struct sample *from, bool is_same)
+static void era_add(struct samples *eras, const char *node, const struct sample *from, bool is_same)
 {
-    uint64_t at_ms = (from->at_ms + HISTORY_ERA_MS - 1) / HISTORY_ERA_MS * HISTORY_ERA_MS;
+    uint64_t at_ms = (from->at_ms + SAMPLES_ERA_MS - 1) / SAMPLES_ERA_MS * SAMPLES_ERA_MS;
     struct sample *era = sample_get(eras, node, at_ms);
     for (int i = 0; era && i < SAMPLE_VALUES; i++) {
         if (i < SAMPLE_FLOWS && !is_same)
@@ -124,7 +122,7 @@ static void era_add(struct history *eras, const char *node, const struct sample 
         era->at_ms = at_ms;
 }
 
-void history_add(struct history *h, const char *node, const struct sample *sample)
+void samples_add(struct samples *h, const char *node, const struct sample *sample)
 {
     if (!h->eras) {
         era_add(h, node, sample, true);
@@ -150,7 +148,7 @@ static json_t *sample_object(const struct sample *s)
     return o;
 }
 
-static bool sample_read(const struct history *h, struct sample *s, const json_t *o)
+static bool sample_read(const struct samples *h, struct sample *s, const json_t *o)
 {
     s->at_ms = (uint64_t)json_int(o, "time_stamp", 0);
     for (int i = 0; i < SAMPLE_VALUES; i++)
@@ -158,7 +156,7 @@ static bool sample_read(const struct history *h, struct sample *s, const json_t 
     return s->at_ms > 0 && s->at_ms % h->interval_ms == 0;
 }
 
-json_t *history_of(const struct history *h, const char *node, uint64_t from_ms)
+json_t *samples_of(const struct samples *h, const char *node, uint64_t from_ms)
 {
     const struct series *s = series_find(h, node);
     json_t *all = json_array();
@@ -181,9 +179,9 @@ void sample_add(json_t *sum, const json_t *from)
     }
 }
 
-json_t *history_sum(const struct history *h, uint64_t from_ms)
+json_t *samples_sum(const struct samples *h, uint64_t from_ms)
 {
-    uint32_t at[HISTORY_NODES_MAX] = {0};
+    uint32_t at[SAMPLES_NODES_MAX] = {0};
     json_t *all = json_array();
     for (;;) {
         uint64_t next_ms = UINT64_MAX;
@@ -212,7 +210,7 @@ json_t *history_sum(const struct history *h, uint64_t from_ms)
 
 /* ---- other nodes ---------------------------------------------------------------------------------- */
 
-json_t *history_item(const char *node, const struct sample *s)
+json_t *samples_item(const char *node, const struct sample *s)
 {
     json_t *item = json_object();
     json_put(item, "kind", json_of_str("sample"));
@@ -221,29 +219,29 @@ json_t *history_item(const char *node, const struct sample *s)
     return item;
 }
 
-void history_items(const struct history *h, json_t *out)
+void samples_items(const struct samples *h, json_t *out)
 {
     for (uint32_t i = 0; i < h->n; i++)
         for (uint32_t k = 0; k < h->all[i]->n; k++)
-            json_push(out, history_item(h->all[i]->node, &h->all[i]->v[k]));
+            json_push(out, samples_item(h->all[i]->node, &h->all[i]->v[k]));
 }
 
-void history_merge(struct history *h, const json_t *item)
+void samples_merge(struct samples *h, const json_t *item)
 {
     const char *node = json_str(item, "name");
     struct sample s;
     if (node && *node && strlen(node) < MEMBER_NAME_MAX &&
         sample_read(h, &s, json_object_get(item, "record")))
-        history_add(h, node, &s);
+        samples_add(h, node, &s);
 }
 
-void history_take(struct history *h, const char *node, const json_t *samples)
+void samples_take(struct samples *h, const char *node, const json_t *samples)
 {
     size_t i;
     json_t *o;
     struct sample s;
     json_array_foreach ((json_t *)(uintptr_t)samples, i, o) {
         if (sample_read(h, &s, o))
-            history_add(h, node, &s);
+            samples_add(h, node, &s);
     }
 }

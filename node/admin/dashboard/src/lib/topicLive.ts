@@ -39,7 +39,7 @@ async function retainedOf(topic: string): Promise<Seen | null> {
   }
 }
 
-export function useTopicHistory(topic: string) {
+export function useTopicLive(topic: string) {
   const live = shallowRef<Seen[]>([]);
   const retained = shallowRef<Seen | null>(null);
   const published = ref(0); // also those that came too fast to be listed
