@@ -41,6 +41,7 @@ covey_library(NAME node_app
     config/config_records.c
     config/config_records_check.c
     config/config_groups.c
+    config/config_histories.c
     config/config_report.c
     config/config_resolve.c
     config/config_section.c

@@ -25,6 +25,7 @@
 #include "node/io/access/authn.h"
 #include "node/io/access/authz.h"
 #include "node/io/devices/registry.h"
+#include "node/io/history_thread.h"
 #include "node/io/io.h"
 #include "node/io/traces.h"
 #include "node/core/access/bans_change.h"
@@ -136,6 +137,19 @@ static void traces_make(struct parts *p)
                                                  .log = p->log});
 }
 
+static void to_worker(void *ctx, uint32_t shard, struct mailbag *bag)
+{
+    struct parts *p = ctx;
+    io_post(p->io, shard, bag);
+}
+
+static const struct history_ops *history_thread_make(struct parts *p)
+{
+    p->history_thread = history_thread_new(&(struct history_thread_conf){
+        p->store, p->conf->node.data_dir, replication_ops(p->replication), to_worker, p});
+    return history_thread_ops(p->history_thread);
+}
+
 static enum err core_start(struct parts *p)
 {
     acl_made_incomplete_set(p->acl_file, p->conf->cluster.enable);
@@ -173,6 +187,7 @@ static enum err core_start(struct parts *p)
     nc.limits = p->limits = limits_new(nc.seed);
     limits_address_source_set(p->limits, io_address_usage);
     enum err e = replication_make(p, &nc);
+    nc.histories = history_thread_make(p);
     if (e == OK)
         e = node_new(&p->node, &nc);
     acl_unref(acl); /* the shards have their own */
@@ -203,12 +218,6 @@ static enum err core_start(struct parts *p)
     if (e == OK)
         boot_workers_store(&p->boot, nc.shards, p->store, p->log);
     return e;
-}
-
-static void to_worker(void *ctx, uint32_t shard, struct mailbag *bag)
-{
-    struct parts *p = ctx;
-    io_post(p->io, shard, bag);
 }
 
 static void on_restart(void *parts, const struct mesh_restart *how)
@@ -290,6 +299,8 @@ static enum err io_part_start(struct parts *p)
     if (e == OK)
         acl_file_start(p->acl_file, (uint32_t)p->conf->node.workers, to_worker, p);
     if (e == OK)
+        e = history_thread_start(p->history_thread);
+    if (e == OK)
         e = plugins_start(p->supervisor, p->io);
     if (e == OK)
         e = io_start(p->io);
@@ -326,6 +337,7 @@ static void parts_stop(struct parts *p)
         io_stop(p->io, (uint32_t)p->conf->node.shutdown_timeout_ms);
     if (p->cluster)
         cluster_io_stop(p->cluster, CLUSTER_STOP_MS);
+    history_thread_free(p->history_thread);
     authn_stop(p->authn);
     authz_stop(p->authz);
     supervisor_stop(p->supervisor);

@@ -31,6 +31,7 @@ struct parts {
     struct limits *limits;
     struct cluster_io *cluster; /* NULL: the node is alone */
     struct cluster_view_ops cluster_view;
+    struct history_thread *history_thread;
     struct replication *replication; /* NULL: sessions are not replicated */
     struct authn *authn;
     struct authz *authz;

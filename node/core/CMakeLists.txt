@@ -59,6 +59,21 @@ covey_library(NAME node_core SOURCES
   disconnect.c
   events.c
   exclusive.c
+  history/definition.c
+  history/from.c
+  history/histories.c
+  history/info.c
+  history/life.c
+  history/page.c
+  history/reader.c
+  history/reader_count.c
+  history/reader_deliver.c
+  history/recording.c
+  history/request.c
+  history/retention.c
+  history/scan.c
+  history/serve.c
+  history/state.c
   mail.c
   mail_take.c
   partition/mirror/changes.c

@@ -2,6 +2,7 @@
 #include "node/core/access/enhanced.h"
 #include "node/core/access/late.h"
 #include "node/core/access/login_order.h"
+#include "node/core/history/reader.h"
 #include "node/core/session/qos0_wait.h"
 #include "node/core/access/parked.h"
 #include "node/core/conn.h"
@@ -102,6 +103,7 @@ static struct session *conn_stop(struct conn *c)
     wheel_stop(&c->timer);
     ackq_drop(c);
     replay_free(c);
+    history_readers_end(c);
     alias_in_free(c->alias_in); /* [MQTT-3.3.2-7] */
     alias_out_free(c->alias_out);
     c->alias_in = NULL;

@@ -46,6 +46,10 @@ static enum reason connect_judge(const struct conn *c, const struct connect *k, 
         *text = "Client Identifiers that begin with " TENANT_ID_PREFIX " are reserved for tenants";
         return RC_CLIENT_ID_NOT_VALID;
     }
+    if (client_id_is_history(k->client_id)) {
+        *text = "Client Identifiers that begin with " HISTORY_PREFIX " are reserved for histories";
+        return RC_CLIENT_ID_NOT_VALID;
+    }
     if ((k->client_id.n == 0 || c->is_id_assigned) &&
         (k->version == MQTT_V31 || (k->version == MQTT_V311 && !k->clean_start))) {
         *text = "An empty Client Identifier needs Clean Session"; /* [MQTT-3.1.3-8] of 3.1.1 */

@@ -64,6 +64,7 @@
     X(DROPPED_PEER_FULL, "messages.dropped.link_full")                   \
     X(DROPPED_OVERLOAD, "messages.dropped.overload")                     \
     X(DROPPED_DEBTS_FULL, "messages.dropped.node_away")                  \
+    X(DROPPED_HISTORY, "messages.dropped.history_full")                  \
     X(DROPPED_ATTEMPTS, "messages.dropped.max_attempts")                 \
     X(JOBS_RECEIVED, "messages.shared.received")                         \
     X(JOBS_ACKNOWLEDGED, "messages.shared.ended.acknowledged")           \
@@ -117,6 +118,9 @@
     X(FLAPPING, "client.flapping")                                       \
     X(PACED_MESSAGES, "client.paced.messages_rate")                      \
     X(PACED_BYTES, "client.paced.bytes_rate")                            \
+    X(HISTORY_RECORDED, "history.recorded")                              \
+    X(HISTORY_TRIMMED, "history.trimmed")                                \
+    X(HISTORY_GAPS, "history.gaps")                                      \
     X(LIMIT_USER_CONNECTIONS, "limits.user.max_connections")             \
     X(LIMIT_USER_SUBSCRIPTIONS, "limits.user.max_subscriptions")         \
     X(LIMIT_USER_RETAINED_BYTES, "limits.user.max_retained_bytes")       \

@@ -2,6 +2,7 @@
 #include "node/core/deliver.h"
 
 #include "node/core/access/gate.h"
+#include "node/core/history/recording.h"
 #include "node/core/session/qos0_wait.h"
 #include "node/core/retain/delayed_pace.h"
 #include "node/core/roam/forward.h"
@@ -176,6 +177,10 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
 static inline void deliver_last(struct shard *sh, struct publication *p, struct session *s,
                                 const struct publish_how *how)
 {
+    if (!s->conn && unlikely(s->is_history)) {
+        history_record(s, p, how->qos);
+        return;
+    }
     bool keep_qos0 = !s->conn && session_is_persistent(s) &&
                      (sh->settings->queue_qos0 || (how->retain && client_id_is_bridge(session_id(s))));
     if (how->qos == 0 && !keep_qos0)

@@ -14,6 +14,7 @@
 
 struct acl;
 struct ask_ops;
+struct history_ops;
 struct limits;
 struct peers;
 struct routes;
@@ -46,6 +47,7 @@ struct node_conf {
     uint32_t acl_slots;              /* verdicts that a shard remembers */
     const struct ask_ops *asks;      /* who is asked where no rule fits, see gate_ask.h; NULL: nobody */
     struct store *store;
+    const struct history_ops *histories; /* may be NULL, see history/ops.h */
     struct partition_conf partitions;
     struct limits *limits; /* what users and addresses use, see node/limits; NULL: they have no limits */
     void (*attach)(

@@ -152,6 +152,7 @@ struct shard {
     struct partitions *partitions; /* NULL: sessions are not replicated */
     struct groups *groups;         /* NULL: it has seen no shared subscription */
     uint32_t backlogs_n;           /* those of `sessions` that are backlogs; atomic for other threads */
+    struct histories *histories;   /* NULL: it has seen no history */
     struct bridge_queues bridge_queues;
     struct list frames; /* that are being filled in this turn, see partition/message.h */
     struct bans bans;
@@ -194,6 +195,7 @@ struct node {
     struct hlc hlc;
     struct peers peers;
     struct roster_entry roster[PEERS_MAX]; /* by number, as of the start */
+    uint64_t history_readers[256];         /* see history/reader_count.c; atomic */
 };
 
 #define COUNT(sh, id) ((sh)->counters.v[C_##id]++)

@@ -2,6 +2,8 @@
 #include "node/core/access/bans_change.h"
 #include "node/core/access/client_attrs.h"
 #include "node/core/access/enhanced.h"
+#include "node/core/history/histories.h"
+#include "node/core/history/serve.h"
 #include "node/core/session/blobs.h"
 #include "node/core/session/payloads.h"
 #include "node/core/access/gate.h"
@@ -80,6 +82,7 @@ struct shard *shard_new(struct node *node, uint32_t number)
     bans_init(&sh->bans, node->conf.seed);
     if (node->conf.partitions.count)
         partitions_init(sh);
+    histories_init(sh);
     points_init(&sh->points);
     if (node->conf.attach)
         node->conf.attach(sh);
@@ -113,6 +116,8 @@ void shard_free(struct shard *sh)
     pace_spares_free(sh);
     waves_fini(sh);
     sessions_free(sh);
+    if (sh->histories)
+        histories_fini(sh);
     subs_fini(&sh->subs);
     persist_fini(&sh->persist);
     handoffs_fini(&sh->handoffs);
@@ -223,6 +228,7 @@ void shard_tick(struct shard *sh)
         partitions_tick(sh);
     if (sh->groups)
         groups_tick(sh);
+    histories_tick(sh);
     pace_tick(sh);
     outpool_tick(&sh->outpool);
     TELL(sh, tick, 0);
@@ -244,7 +250,9 @@ void shard_tick(struct shard *sh)
 
 uint64_t shard_due_ms(const struct shard *sh)
 {
-    return unlikely(sh->partitions != NULL) ? partitions_due_ms(sh) : UINT64_MAX;
+    const uint64_t due_ms = unlikely(sh->partitions != NULL) ? partitions_due_ms(sh) : UINT64_MAX;
+    return unlikely(sh->histories != NULL) && history_reads_due_ms(sh) < due_ms ? history_reads_due_ms(sh)
+                                                                                : due_ms;
 }
 
 static inline struct conn *dirty_take(struct shard *sh)
@@ -273,6 +281,8 @@ static struct conn *__attribute__((noinline)) dirty_take_to_end(struct shard *sh
         }
         if (sh->groups)
             groups_end_turn(sh);
+        if (sh->histories)
+            history_reads_release(sh);
         if (sh->partitions)
             partitions_end_turn(sh);
         if (list_is_empty(&sh->dirty))
@@ -282,7 +292,7 @@ static struct conn *__attribute__((noinline)) dirty_take_to_end(struct shard *sh
 
 struct conn *shard_dirty_take(struct shard *sh)
 {
-    return unlikely(sh->partitions || sh->groups) ? dirty_take_to_end(sh) : dirty_take(sh);
+    return unlikely(sh->partitions || sh->groups || sh->histories) ? dirty_take_to_end(sh) : dirty_take(sh);
 }
 
 void shard_dirty_each(struct shard *sh, void (*fn)(struct conn *c))
@@ -297,6 +307,8 @@ void shard_dirty_each(struct shard *sh, void (*fn)(struct conn *c))
 void shard_shutdown(struct shard *sh)
 {
     sh->persist.is_stopping = 1;
+    if (sh->histories)
+        histories_flush(sh, NULL);
     list_each_safe (l, &sh->conns) {
         struct conn *c = container_of(l, struct conn, all_link);
         if (!c->is_tunnel) /* its client goes on with the next leader */
@@ -316,4 +328,5 @@ void shard_settings_set(struct shard *sh, const struct settings *settings)
     TELL(sh, settings, .before = before);
     if (listeners_attrs_differ(before, settings))
         reviews_on_attrs(sh);
+    histories_tick(sh);
 }

@@ -26,8 +26,7 @@ void suback_undo(struct session *s, struct suback *b, enum reason code)
 
 /* ---- one filter ----------------------------------------------------------------------------------- */
 
-static enum reason filter_judge(const struct session *s, struct bytes text, struct topic_filter *f,
-                                const char **why)
+enum reason filter_judge(const struct session *s, struct bytes text, struct topic_filter *f, const char **why)
 {
     const struct settings *set = s->conn ? s->conn->settings : s->shard->settings;
     enum topic_verdict v = topic_filter_parse(text, set->topic_levels_max, f);

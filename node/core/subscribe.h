@@ -10,6 +10,10 @@
 
 struct subscribe_item;
 
+/* Parses a filter, and checks it against what the session's listener offers. */
+enum reason filter_judge(const struct session *s, struct bytes text, struct topic_filter *f,
+                         const char **why);
+
 /* Who allows it; others are the authorization server, and the operator. */
 enum granted_by { GRANTED_BY_RULES, GRANTED_BY_OTHERS };
 /* Both answer the code for SUBACK or UNSUBACK; *text (may be set) says why not. */

@@ -6,6 +6,7 @@
 #include "node/core/access/review_denial.h"
 #include "node/core/access/ruling.h"
 #include "node/core/exclusive.h"
+#include "node/core/history/reader.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
 #include "node/core/partition/announce.h"
@@ -102,7 +103,7 @@ static void suback_answer(struct conn *c, enum packet_type type, uint16_t packet
 {
     struct shard *sh = c->shard;
     bool awaits_replay = type == PACKET_SUBACK && c->replay && (b->awaits_peers || replay_is_waiting(c));
-    if (!b->awaits_store && !awaits_replay && !b->awaits_peers && !acks_wait(c)) {
+    if (!b->awaits_store && !awaits_replay && !b->awaits_peers && !b->awaits_readers && !acks_wait(c)) {
         suback_send(c, type, packet_id, b);
         suback_free(b);
         return;
@@ -113,6 +114,8 @@ static void suback_answer(struct conn *c, enum packet_type type, uint16_t packet
     struct pending *p = pending_new_call(on_settled, answer_drop, answer);
     if (b->awaits_store)
         session_await_store(c->session, pending_ref(p));
+    if (b->awaits_readers)
+        history_readers_hold(c, b, p);
     if (awaits_replay)
         replay_hold(c, p);
     if (b->awaits_peers)
@@ -162,7 +165,7 @@ static bool filter_refuse(struct conn *c, struct bytes filter, struct suback *b,
 static struct filter_verdict filter_decide(struct conn *c, struct subscribe_item *item)
 {
     struct filter_verdict v = {0};
-    item->filter = session_filter(c->session, item->filter);
+    item->filter = subscribe_filter_resolve(c->session, item->filter);
     v.denied = ruling_filter(c, item, &v.is_granted);
     if (c->shard->gate.acl)
         TELL(c->shard, authorized, .session = c->session, .topic = item->filter, .denied = v.denied);
@@ -232,6 +235,36 @@ static struct cursor verdicts_of(struct conn *c)
     return cursor_of(conn_verdict(c) ? *conn_verdict(c) : bytes_str(""));
 }
 
+/* Returns the edge's verdict or this node's, and leaves the filter rewritten and mounted. */
+static struct filter_verdict filter_authorize(struct conn *c, struct subscribe_item *item,
+                                              struct cursor *verdicts)
+{
+    const struct filter_verdict v =
+        conn_verdict(c) ? verdict_take_filter(verdicts, item) : filter_decide(c, item);
+    if (unlikely(c->is_mounted))
+        item->filter = mount_filter(c->shard, c->session->mount, item->filter);
+    return v;
+}
+
+/* As filter_take(), for $history/FROM/FILTER. */
+static bool reader_take(struct conn *c, const struct subscribe_item *item, uint32_t id,
+                        struct cursor *verdicts, struct suback *b)
+{
+    struct subscribe_item inner = *item;
+    const struct filter_verdict v = filter_authorize(c, &inner, verdicts);
+    enum reason code = history_reader_judge(c->session, item, b);
+    if (code == RC_SUCCESS && v.denied) {
+        denied_note(b, v.denied);
+        return filter_refuse(c, inner.filter, b, RC_NOT_AUTHORIZED, JOURNAL_SUBSCRIBE_DENIED);
+    }
+    if (code == RC_SUCCESS)
+        code = history_reader_begin(c, item->filter, &inner, id, v.is_granted, b);
+    if (code >= RC_UNSPECIFIED_ERROR)
+        return filter_refuse(c, item->filter, b, code, JOURNAL_SUBSCRIBE_REFUSED);
+    b->codes[b->n++] = (uint8_t)code;
+    return true;
+}
+
 /* One filter of a SUBSCRIBE. False: the connection is closing. */
 static bool filter_take(struct conn *c, struct subscribe_item *item, uint32_t id, struct cursor *verdicts,
                         struct suback *b)
@@ -239,10 +272,9 @@ static bool filter_take(struct conn *c, struct subscribe_item *item, uint32_t id
     struct session *s = c->session;
     if (item->no_local && bytes_starts(item->filter, bytes_of("$share/", 7))) /* [MQTT-3.8.3-4] */
         return conn_fail(c, RC_PROTOCOL_ERROR, "No Local on a shared subscription");
-    const struct filter_verdict v =
-        conn_verdict(c) ? verdict_take_filter(verdicts, item) : filter_decide(c, item);
-    if (unlikely(c->is_mounted))
-        item->filter = mount_filter(c->shard, s->mount, item->filter);
+    if (history_filter_is_reader(s, item->filter))
+        return reader_take(c, item, id, verdicts, b);
+    const struct filter_verdict v = filter_authorize(c, item, verdicts);
     denied_note(b, v.denied);
     if (v.denied)
         return filter_refuse(c, item->filter, b, RC_NOT_AUTHORIZED, JOURNAL_SUBSCRIBE_DENIED);
@@ -294,13 +326,16 @@ bool on_unsubscribe(struct conn *c, const uint8_t *body, uint32_t n)
         return false;
     struct suback *b = suback_new(sub.count);
     while (unsubscribe_next(&sub, &item.filter)) {
+        const bool was_reader = history_reader_unsubscribe(c, item.filter);
         const char *denied = (conn_verdict(c) ? verdict_take_filter(&verdicts, &item)
                                               : unsubscribe_filter_decide(c, &item.filter))
                                  .denied;
         const struct bytes filter =
             c->is_mounted ? mount_filter(c->shard, s->mount, item.filter) : item.filter;
-        denied_note(b, denied);
-        enum reason code = denied ? RC_NOT_AUTHORIZED : session_unsubscribe(s, filter, &b->text);
+        denied_note(b, was_reader ? NULL : denied);
+        enum reason code = was_reader ? RC_SUCCESS
+                           : denied   ? RC_NOT_AUTHORIZED
+                                      : session_unsubscribe(s, filter, &b->text);
         if (code == RC_NO_SUBSCRIPTION_EXISTED && conn_is_replaying(c))
             code = RC_SUCCESS;
         b->codes[b->n++] = (uint8_t)code;

@@ -30,6 +30,7 @@ covey_library(NAME node_io
     access/hook_server.c
     access/http_fetch.c
     gather.c
+    history_thread.c
     io.c
     ioconn.c
     ioconn_io.c

@@ -40,16 +40,21 @@ struct slot {
             uint32_t one;
             uint32_t member; /* see struct publication */
         } job;
+        struct {
+            uint32_t one;
+            uint32_t reader; /* its number */
+        } history;
     } ids; /* Subscription Identifiers */
     uint16_t ids_n;
     uint8_t state;
     uint8_t qos : 2;
     uint8_t retain : 1;
-    uint8_t hold : 1;      /* not to be sent before it is stored */
-    uint8_t handoff : 1;   /* stored elsewhere until it is stored itself: handoff.h */
-    uint8_t is_job : 1;    /* ids.job is set */
-    uint8_t is_leased : 1; /* see struct publication; it is never stored */
-    uint32_t sent_at;      /* slot_clock() when it was first sent; 0: not known */
+    uint8_t hold : 1;          /* not to be sent before it is stored */
+    uint8_t handoff : 1;       /* stored elsewhere until it is stored itself: handoff.h */
+    uint8_t is_job : 1;        /* ids.job is set */
+    uint8_t is_leased : 1;     /* see struct publication; it is never stored */
+    uint8_t is_of_history : 1; /* ids.history is set, see node/core/history/reader_deliver.h */
+    uint32_t sent_at;          /* slot_clock() when it was first sent; 0: not known */
 };
 
 /* A moment of the node's own time, in steps of 64 ms. It begins anew after eight years. */

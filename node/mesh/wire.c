@@ -203,6 +203,11 @@ static void on_hello(struct wire *w, struct bytes body)
         refuse(w, "no protocol version in common");
         return;
     }
+    if (!(w->features & RPC_FEATURE_HISTORIES) && peers_need_histories(m->view)) {
+        MESH_COUNT(m, PEERS_FOREIGN);
+        refuse(w, "it runs a release without histories: upgrade it, or delete all histories");
+        return;
+    }
     struct peer *p = peer_get(m, &h.node_id);
     if (!p) {
         refuse(w, "too many nodes");

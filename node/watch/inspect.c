@@ -3,6 +3,7 @@
 #include "node/core/access/client_attrs.h"
 #include "node/core/access/gate_ident.h"
 #include "node/core/clock/own_time.h"
+#include "node/core/history/histories.h"
 #include "node/core/session/queue_peek.h"
 
 #include "node/auth/jwt.h"
@@ -146,7 +147,7 @@ static bool has_part(struct bytes text, struct bytes part)
 
 static bool is_wanted(const struct session *s, const struct inspect_want *want)
 {
-    if (s->is_backlog || session_is_inactive(s) || (want->is_connected && !s->conn) ||
+    if (session_is_hidden(s) || session_is_inactive(s) || (want->is_connected && !s->conn) ||
         (want->is_offline && s->conn) || !has_part(session_id(s), want->like_id) ||
         (want->node.n && !bytes_eq(inspect_node_of(s), want->node)))
         return false;
@@ -294,7 +295,7 @@ enum inspect inspect_subs(struct shard *sh, struct inspect_place *place, struct 
         for (; place->slot < l->n; place->slot++) {
             if (is_full(out, items))
                 return INSPECT_MORE;
-            if (sublist_items(l)[place->slot]->session->is_backlog)
+            if (session_is_hidden(sublist_items(l)[place->slot]->session))
                 continue;
             inspect_sub_put(out, sublist_items(l)[place->slot]);
             items++;
@@ -441,6 +442,8 @@ void inspect_totals_add(struct shard *sh, struct inspect_totals *t)
         t->subscriptions += subs ? subs->count : 0;
         t->shared_subscriptions += subs ? subs->shared_count : 0;
     }
+    if (sh->histories)
+        histories_uncount(sh, &t->sessions, &t->subscriptions);
     t->outbox += sh->partitions ? partitions_outbox_count(sh) : 0;
     if (sh->overload.level > t->load_level)
         t->load_level = sh->overload.level;

@@ -245,6 +245,26 @@ static bool record_parse(struct cursor *c, struct record *r)
     return true;
 }
 
+static void record_view(const struct record *r, uint64_t now_wall_ms, struct message_in *m)
+{
+    *m = (struct message_in){.topic = r->topic, .payload = r->payload, .props = r->props};
+    m->qos = r->flags & RECORD_QOS;
+    m->retain = r->flags & RECORD_RETAIN;
+    m->has_expiry = r->flags & RECORD_HAS_EXPIRY;
+    m->expiry_s = m->has_expiry ? expiry_left_s(r->created_ms, r->expires_ms, now_wall_ms) : 0;
+}
+
+bool msg_record_take_view(struct cursor *c, uint64_t now_wall_ms, struct message_in *m, uint64_t *created_ms)
+{
+    struct record r;
+
+    if (!record_parse(c, &r))
+        return false;
+    record_view(&r, now_wall_ms, m);
+    *created_ms = r.created_ms;
+    return true;
+}
+
 bool msg_record_view(struct bytes record, uint64_t now_wall_ms, struct message_in *m, uint64_t *origin)
 {
     struct cursor c = cursor_of(record);
@@ -252,11 +272,7 @@ bool msg_record_view(struct bytes record, uint64_t now_wall_ms, struct message_i
 
     if (!record_parse(&c, &r))
         return false;
-    *m = (struct message_in){.topic = r.topic, .payload = r.payload, .props = r.props};
-    m->qos = r.flags & RECORD_QOS;
-    m->retain = r.flags & RECORD_RETAIN;
-    m->has_expiry = r.flags & RECORD_HAS_EXPIRY;
-    m->expiry_s = m->has_expiry ? expiry_left_s(r.created_ms, r.expires_ms, now_wall_ms) : 0;
+    record_view(&r, now_wall_ms, m);
     *origin = r.origin;
     return true;
 }

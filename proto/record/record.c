@@ -20,6 +20,7 @@ static struct bytes bytes_from(ProtobufCBinaryData d)
 struct session_parts {
     uint8_t *will; /* the caller's to free */
     Covey__Record__Identity identity;
+    Covey__Record__History history;
 };
 
 static void identity_message(Covey__Record__Identity *m, const struct record_identity *r)
@@ -60,6 +61,19 @@ static struct record_identity identity_from(const Covey__Record__Identity *m)
                                     .is_user_deleted = m->is_user_deleted};
 }
 
+static void history_message(Covey__Record__History *m, const struct record_history *r)
+{
+    covey__record__history__init(m);
+    m->age_ms_max = r->age_ms_max;
+    m->bytes_max = r->bytes_max;
+    m->dropped = r->dropped;
+}
+
+static struct record_history history_from(const Covey__Record__History *m)
+{
+    return m ? (struct record_history){m->age_ms_max, m->bytes_max, m->dropped} : (struct record_history){0};
+}
+
 static Covey__Record__Session session_message(const struct record_session *r, struct session_parts *parts)
 {
     Covey__Record__Session m = COVEY__RECORD__SESSION__INIT;
@@ -83,6 +97,8 @@ static Covey__Record__Session session_message(const struct record_session *r, st
     m.connected_ms = r->connected_ms;
     if (r->identity.is_known)
         identity_message(m.identity = &parts->identity, &r->identity);
+    if (r->history.bytes_max)
+        history_message(m.history = &parts->history, &r->history);
     parts->will = r->will ? mem_alloc(msg_record_size(r->will)) : NULL;
     if (r->will)
         m.will = data_of(bytes_of(parts->will, (size_t)(msg_record_put(parts->will, r->will) - parts->will)));
@@ -129,6 +145,7 @@ bool record_session_read(struct record_session *r, struct bytes b)
         .is_fresh = m->is_fresh,
         .may_lack_subs = m->may_lack_subs,
         .is_orphaned = m->is_orphaned,
+        .history = history_from(m->history),
         .connected_ms = m->connected_ms,
         .identity = identity_from(m->identity),
         .held = m,

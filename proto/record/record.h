@@ -25,6 +25,13 @@ struct record_identity {
     uint64_t edge, credential;
 };
 
+/* The fields are those of History in record.proto. */
+struct record_history {
+    uint64_t age_ms_max;
+    uint64_t bytes_max; /* 0: the session is no history */
+    uint64_t dropped;
+};
+
 struct record_session {
     struct bytes client_id;
     struct bytes username; /* n 0: none */
@@ -45,6 +52,7 @@ struct record_session {
     bool may_lack_subs;             /* set by a salvage, and not written again by the node */
     bool is_orphaned;               /* as in struct session */
     struct record_identity identity;
+    struct record_history history;
     void *held; /* when read: what the views are in */
 };
 

@@ -261,6 +261,35 @@ CODEC injected_codec(struct codec *c, struct message_injected *m)
     body_envelope(c, &m->envelope);
 }
 
+CODEC history_read_codec(struct codec *c, struct message_history_read *m)
+{
+    code_flag(c, 1, &m->waits);
+    number_u64(c, &m->from);
+    body_leadership(c, &m->to);
+    body_u8(c, &m->from_kind);
+    body_u8(c, &m->until_kind);
+    body_u64(c, &m->until);
+    body_u64(c, &m->every_ms);
+    body_u32(c, &m->limit);
+    body_string(c, &m->name);
+    body_string(c, &m->filter);
+}
+
+CODEC history_delete_codec(struct codec *c, struct message_history_delete *m)
+{
+    body_leadership(c, &m->to);
+    body_string(c, &m->name);
+}
+
+CODEC history_page_codec(struct codec *c, struct message_history_page *m)
+{
+    code_flag(c, 1, &m->has_gap);
+    number_u64(c, &m->position);
+    body_u8(c, &m->result);
+    body_u8(c, &m->end);
+    body_array(c, &m->messages, 1);
+}
+
 /* ---- frames ---- */
 
 /* Appends the head of a message that is measured, and returns the place of its body. */

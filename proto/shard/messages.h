@@ -261,58 +261,85 @@ struct message_job {
     struct publish_entry envelope;
 };
 
+/* ---- to a history and back, also on a single node. The id names the request. These need
+ * RPC_FEATURE_HISTORIES, and node/core/history/page.h explains their fields. ---- */
+
+struct message_history_read {
+    struct leadership to; /* zeros on a single node */
+    struct bytes name, filter;
+    uint8_t from_kind, until_kind; /* enum history_from_kind */
+    uint64_t from, until, every_ms;
+    uint32_t limit;
+    bool waits;
+};
+struct message_history_delete {
+    struct leadership to;
+    struct bytes name;
+};
+/* Answers both. */
+struct message_history_page {
+    uint8_t result; /* enum history_result */
+    uint8_t end;    /* enum history_page_end */
+    bool has_gap;
+    uint64_t position;
+    struct bytes messages;
+};
+
 /* X(number on the wire, KIND, name, struct and codec). A released number is never used for anything else. */
-#define SHARD_MESSAGES(X)                              \
-    X(1, ROUTES, routes, routes)                       \
-    X(2, ROUTE_CHANGES, route_changes, routes)         \
-    X(3, ROUTES_ACK, routes_ack, routes_ack)           \
-    X(4, STREAM_OPEN, stream_open, stream_open)        \
-    X(5, PUBLISH, publish, publish)                    \
-    X(6, ANSWER, answer, answer)                       \
-    X(7, STREAM_RESET, stream_reset, empty)            \
-    X(8, ASK, ask, ask)                                \
-    X(9, OPEN, open, open)                             \
-    X(10, DISCARD, discard, open)                      \
-    X(11, REOPEN, reopen, reopen)                      \
-    X(12, PACKET, packet, packet)                      \
-    X(13, END, end, end)                               \
-    X(14, EDGE_CREDIT, edge_credit, credit)            \
-    X(15, EDGE_RESET, edge_reset, empty)               \
-    X(16, NAMED, named, named)                         \
-    X(17, DISCARDED, discarded, empty)                 \
-    X(18, PACKETS, packets, packets)                   \
-    X(19, CLOSE, close, close)                         \
-    X(20, LEADER_CREDIT, leader_credit, credit)        \
-    X(21, LEADER_RESET, leader_reset, leader_reset)    \
-    X(22, IMPORT, import, import)                      \
-    X(23, IMPORTS_DONE, imports_done, imports_done)    \
-    X(24, IMPORTED, imported, imported)                \
-    X(25, FLUSH, flush, flush)                         \
-    X(26, FLUSHED, flushed, flushed)                   \
-    X(27, MIRROR, mirror, mirror)                      \
-    X(28, MIRRORED, mirrored, mirrored)                \
-    X(29, RELEASE, release, release)                   \
-    X(30, JOIN, join, join)                            \
-    X(31, JOB_DONE, job_done, job_done)                \
-    X(32, LEAVE, leave, leave)                         \
-    X(33, JOB, job, job)                               \
-    X(34, BACKLOG_RESET, backlog_reset, empty)         \
-    X(35, JUDGED, judged, judged)                      \
-    X(36, WITHHELD, withheld, withheld)                \
-    X(37, ACL_DIGEST, acl_digest, acl_digest)          \
-    X(38, RESIGNED, resigned, resigned)                \
-    X(39, CLOCK, clock, clock)                         \
-    X(40, JOB_QOS0, job_qos0, job)                     \
-    X(41, RESIGNING, resigning, resigned)              \
-    X(42, NOTED, noted, noted)                         \
-    X(43, SYNC, sync, empty)                           \
-    X(44, SYNCED, synced, empty)                       \
-    X(45, INJECTED, injected, injected)                \
-    X(46, RIGHTS, rights, rights)                      \
-    X(47, ROUTES_DIGEST, routes_digest, routes_digest) \
-    X(48, ROUTES_FETCH, routes_fetch, routes_ack)      \
-    X(49, ROUTES_PAGE, routes_page, routes)            \
-    X(50, ROUTES_END, routes_end, routes)
+#define SHARD_MESSAGES(X)                                 \
+    X(1, ROUTES, routes, routes)                          \
+    X(2, ROUTE_CHANGES, route_changes, routes)            \
+    X(3, ROUTES_ACK, routes_ack, routes_ack)              \
+    X(4, STREAM_OPEN, stream_open, stream_open)           \
+    X(5, PUBLISH, publish, publish)                       \
+    X(6, ANSWER, answer, answer)                          \
+    X(7, STREAM_RESET, stream_reset, empty)               \
+    X(8, ASK, ask, ask)                                   \
+    X(9, OPEN, open, open)                                \
+    X(10, DISCARD, discard, open)                         \
+    X(11, REOPEN, reopen, reopen)                         \
+    X(12, PACKET, packet, packet)                         \
+    X(13, END, end, end)                                  \
+    X(14, EDGE_CREDIT, edge_credit, credit)               \
+    X(15, EDGE_RESET, edge_reset, empty)                  \
+    X(16, NAMED, named, named)                            \
+    X(17, DISCARDED, discarded, empty)                    \
+    X(18, PACKETS, packets, packets)                      \
+    X(19, CLOSE, close, close)                            \
+    X(20, LEADER_CREDIT, leader_credit, credit)           \
+    X(21, LEADER_RESET, leader_reset, leader_reset)       \
+    X(22, IMPORT, import, import)                         \
+    X(23, IMPORTS_DONE, imports_done, imports_done)       \
+    X(24, IMPORTED, imported, imported)                   \
+    X(25, FLUSH, flush, flush)                            \
+    X(26, FLUSHED, flushed, flushed)                      \
+    X(27, MIRROR, mirror, mirror)                         \
+    X(28, MIRRORED, mirrored, mirrored)                   \
+    X(29, RELEASE, release, release)                      \
+    X(30, JOIN, join, join)                               \
+    X(31, JOB_DONE, job_done, job_done)                   \
+    X(32, LEAVE, leave, leave)                            \
+    X(33, JOB, job, job)                                  \
+    X(34, BACKLOG_RESET, backlog_reset, empty)            \
+    X(35, JUDGED, judged, judged)                         \
+    X(36, WITHHELD, withheld, withheld)                   \
+    X(37, ACL_DIGEST, acl_digest, acl_digest)             \
+    X(38, RESIGNED, resigned, resigned)                   \
+    X(39, CLOCK, clock, clock)                            \
+    X(40, JOB_QOS0, job_qos0, job)                        \
+    X(41, RESIGNING, resigning, resigned)                 \
+    X(42, NOTED, noted, noted)                            \
+    X(43, SYNC, sync, empty)                              \
+    X(44, SYNCED, synced, empty)                          \
+    X(45, INJECTED, injected, injected)                   \
+    X(46, RIGHTS, rights, rights)                         \
+    X(47, ROUTES_DIGEST, routes_digest, routes_digest)    \
+    X(48, ROUTES_FETCH, routes_fetch, routes_ack)         \
+    X(49, ROUTES_PAGE, routes_page, routes)               \
+    X(50, ROUTES_END, routes_end, routes)                 \
+    X(51, HISTORY_READ, history_read, history_read)       \
+    X(52, HISTORY_DELETE, history_delete, history_delete) \
+    X(53, HISTORY_PAGE, history_page, history_page)
 
 enum message_kind {
 #define X(number, KIND, name, type) MESSAGE_##KIND = (number),

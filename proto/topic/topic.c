@@ -176,3 +176,20 @@ bool topic_match(struct bytes filter, struct bytes name)
     }
     return n == n_end;
 }
+
+bool topic_filter_covers(struct bytes wide, struct bytes narrow)
+{
+    const struct bytes hash = bytes_str("#"), plus = bytes_str("+");
+    uint32_t wide_at = 0, narrow_at = 0;
+    struct bytes w, n;
+    if (narrow.p[0] == '$' && wide.p[0] != '$') /* [MQTT-4.7.2-1] */
+        return false;
+    while (topic_level_next(wide, &wide_at, &w)) {
+        if (bytes_eq(w, hash))
+            return true;
+        if (!topic_level_next(narrow, &narrow_at, &n) || bytes_eq(n, hash) ||
+            !(bytes_eq(w, plus) || bytes_eq(w, n)))
+            return false;
+    }
+    return narrow_at > narrow.n;
+}

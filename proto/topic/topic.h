@@ -49,6 +49,8 @@ static inline bool topic_group_is_exclusive(struct bytes group)
 /* Does `name` match `filter`? Both are well formed; the filter has no $share prefix. A leading wildcard does
  * not match a name that begins with $ [MQTT-4.7.2-1]; `a/#` matches `a`. */
 bool topic_match(struct bytes filter, struct bytes name);
+/* Does `wide` match every name that `narrow` matches? Both are filters as above. */
+bool topic_filter_covers(struct bytes wide, struct bytes narrow);
 
 /* Walks levels: sets *level to the next one, answers false behind the last. Start with *at = 0. "a//b" has
  * three levels, "/" has two empty ones. */

@@ -20,7 +20,7 @@ enum section_kind setting_section_kind(const char *key)
     } named[] = {{"listeners.tcp.", SECTION_LISTENER}, {"listeners.ssl.", SECTION_LISTENER},
                  {"listeners.ws.", SECTION_LISTENER},  {"listeners.wss.", SECTION_LISTENER},
                  {"bridges.", SECTION_BRIDGE},         {"user_sources.", SECTION_USER_SOURCE},
-                 {"shared_groups.", SECTION_GROUP}};
+                 {"shared_groups.", SECTION_GROUP},    {"histories.", SECTION_HISTORY}};
     static const char *const logins[] = {"authentication.jwt", "authentication.http", "authorization.http"};
     for (size_t i = 0; i < array_len(named); i++) {
         if (!bytes_starts(bytes_str(key), bytes_str(named[i].prefix)))

@@ -4,7 +4,7 @@
 
 /* A cluster setting whose value is a whole section of the configuration, so that its keys change together:
  *
- *     listeners.TYPE.NAME    bridges.NAME    user_sources.NAME    shared_groups.NAME
+ *     listeners.TYPE.NAME    bridges.NAME    user_sources.NAME    shared_groups.NAME    histories.NAME
  *     authentication.jwt     authentication.http     authorization.http
  *
  * Its state (setting_table.h) has two JSON texts. "section" is the section with a mask in place of each
@@ -19,7 +19,8 @@ enum section_kind {
     SECTION_BRIDGE,
     SECTION_USER_SOURCE,
     SECTION_LOGIN,
-    SECTION_GROUP
+    SECTION_GROUP,
+    SECTION_HISTORY
 };
 enum section_kind setting_section_kind(const char *key);
 /* The length of the first two parts of a key. A secret and its address share these: "dashboard.oidc". */

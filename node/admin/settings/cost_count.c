@@ -162,7 +162,7 @@ static void sessions_visit(struct shard *sh, void *arg)
     struct session_census *census = arg;
     for (uint32_t i = 0; i < sh->session_slots.n; i++) {
         const struct session *s = slotmap_at(&sh->session_slots, i);
-        if (!s || !s->expiry_s || s->is_backlog || session_is_inactive(s) ||
+        if (!s || !s->expiry_s || session_is_hidden(s) || session_is_inactive(s) ||
             client_id_is_bridge(session_id(s)))
             continue;
         const struct bytes id =

@@ -128,10 +128,10 @@ static bool needs_this_release(const struct setting_change *s)
 {
     json_t *section = setting_section_masked(s->state);
     const enum section_kind kind = setting_section_kind(s->key);
-    const bool is_new =
-        sets_key(s, section, "client_attrs") || sets_key(s, section, "publisher_properties") ||
-        (section &&
-         (kind == SECTION_GROUP || (kind == SECTION_BRIDGE && json_object_get(section, "paused"))));
+    const bool is_new = sets_key(s, section, "client_attrs") ||
+                        sets_key(s, section, "publisher_properties") ||
+                        (section && (kind == SECTION_GROUP || kind == SECTION_HISTORY ||
+                                     (kind == SECTION_BRIDGE && json_object_get(section, "paused"))));
     json_decref(section);
     return is_new;
 }

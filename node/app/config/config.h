@@ -413,6 +413,11 @@ struct config {
     const char *shared_groups;           /* JSON, checked */
     const struct group_settings *groups; /* made of shared_groups */
     uint32_t groups_n;
+
+    const char *histories; /* JSON, checked */
+    const struct history_definition *history_definitions;
+    uint32_t histories_n;
+
     const char *user_sources;                   /* JSON, checked, see node/io/sources/source_conf.h */
     bool has_user_sources, has_source_users;    /* one is enabled; one checks passwords */
     const char *bridges;                        /* JSON, checked, see node/bridge/conf.h */

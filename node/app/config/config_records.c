@@ -2,6 +2,7 @@
 #include "node/app/config/config_records.h"
 
 #include "node/app/config/config_groups.h"
+#include "node/app/config/config_histories.h"
 #include "node/bridge/conf.h"
 #include "node/io/sources/source_conf.h"
 #include "node/plugins/supervisor/conf.h"
@@ -26,6 +27,7 @@ static const struct family {
     {"user_sources", .schema = source_schema},
     {"bridges", .schema = bridge_schema},
     {"shared_groups", .schema = config_group_schema},
+    {"histories", .schema = config_history_schema},
     {"plugins.exhook", .is_plugin = true, .plugin = PLUGIN_EXHOOK},
     {"plugins.mosquitto", .is_plugin = true, .plugin = PLUGIN_MOSQUITTO},
 };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_build.h"
 #include "node/app/config/config_groups.h"
+#include "node/app/config/config_histories.h"
 #include "node/app/config/config_records.h"
 #include "node/bridge/conf.h"
 #include "node/io/sources/source_conf.h"
@@ -83,6 +84,7 @@ void config_records_check(struct config_build *b)
     if (b->source->files == CONFIG_FILES_CHECKED)
         bridge_confs_passwords_check(conf->bridges, report_for(&c, "bridges"));
     config_groups_read(b->conf, report_for(&c, "shared_groups"));
+    config_histories_read(b->conf, report_for(&c, "histories"));
     plugins_check(&c);
     if (c.warnings > WARNINGS_MAX)
         config_report_add(b->report, CONFIG_WARNING, "", "", "%zu more warnings are not shown",

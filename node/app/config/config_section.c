@@ -175,7 +175,7 @@ static void listener_apply(struct config_build *b, const char *section, const js
     fields_apply(b, section, section, value);
 }
 
-/* ---- bridges, user sources and groups: members of a key that holds maps ---- */
+/* ---- bridges, user sources, groups and histories: members of a key that holds maps ---- */
 
 static void member_paths_refuse(struct config_build *b, const char *section, const json_t *value)
 {
@@ -190,7 +190,8 @@ static void member_apply(struct config_build *b, struct config_item *item, json_
                          json_t *value)
 {
     const char *name = strchr(section, '.') + 1;
-    if (setting_section_kind(section) != SECTION_GROUP)
+    if (setting_section_kind(section) == SECTION_BRIDGE ||
+        setting_section_kind(section) == SECTION_USER_SOURCE)
         member_paths_refuse(b, section, value);
     if (json_object_get(all, name) && is_from_node(item) && !config_build_tries(b, section)) {
         override_note(b, section, item->where, NULL);
@@ -243,6 +244,7 @@ void config_sections_apply(struct config_build *b)
 void config_members_apply(struct config_build *b)
 {
     members_apply(b, SECTION_GROUP, "shared_groups", &b->conf->shared_groups);
+    members_apply(b, SECTION_HISTORY, "histories", &b->conf->histories);
     members_apply(b, SECTION_BRIDGE, "bridges", &b->conf->bridges);
     members_apply(b, SECTION_USER_SOURCE, "user_sources", &b->conf->user_sources);
 }

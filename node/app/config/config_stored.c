@@ -23,7 +23,8 @@ const char *config_key_read_only(const struct config_key *key)
         return "needs a restart: set it in the configuration file";
     if (key_begins(key->path, "rule_engine."))
         return "has its own commands and pages";
-    if (strcmp(key->path, "bridges") == 0 || strcmp(key->path, "user_sources") == 0)
+    if (strcmp(key->path, "bridges") == 0 || strcmp(key->path, "user_sources") == 0 ||
+        strcmp(key->path, "histories") == 0)
         return "has a cluster setting for each member, such as bridges.NAME";
     if (key->flags & CONFIG_F_TREE && !(key->flags & CONFIG_F_TEMPLATES) &&
         strcmp(key->path, "shared_groups") != 0)

@@ -114,6 +114,8 @@ struct settings settings_of(const struct config *conf)
         .queue_len_max = limit32(m->max_mqueue_len),
         .queue_bytes_max = limit64(m->max_mqueue_bytes),
         .backlogs = backlog_settings_of(conf),
+        .histories = conf->history_definitions,
+        .histories_n = conf->histories_n,
         .orphan_expiry_s = seconds(m->orphaned_queue_expiry_ms),
         .bridge_queue_len_max = limit32(m->max_bridge_mqueue_len),
         .bridge_queue_bytes_max = limit64(m->max_bridge_mqueue_bytes),

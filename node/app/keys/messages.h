@@ -45,6 +45,10 @@
         "settings of shared subscriptions by their share names, see docs/guide/work-queues.md; empty: none", \
         "Name a group here when its workers may hang, or its jobs may fail.",                                \
         "{jobs: {ack_timeout: 30s, max_attempts: 5, dead_letter_topic: dead}}"),                             \
+    KEY("histories", STRING, RELOAD | TREE, histories, "", 0, MB, NULL,                                      \
+        "histories by their names, each of which records the messages of a topic filter; empty: none",       \
+        "Name a history here when clients need the past messages of a topic.",                               \
+        "{plant: {topic: \"plant/#\", max_age: 7d, max_bytes: 1GB}}"),                                       \
     KEY("rule_engine.rules", STRING, RELOAD | TREE, rules, "", 0, MB, NULL,                                  \
         "rules by their ids, each with sql and actions, see docs/guide/rules.md; empty: none",                     \
         "Use it to make other messages of messages, or to send them to servers.",                            \

@@ -438,9 +438,14 @@ static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, 
     return false;
 }
 
+bool gate_lets_reach_granted(struct shard *sh, struct session *s, struct bytes topic, bool is_granted)
+{
+    return likely(!sh->gate.acl) || lets_reach(sh, s, topic, gate_asks_others(&sh->gate) && is_granted);
+}
+
 bool gate_lets_reach(struct shard *sh, struct session *s, struct bytes topic)
 {
-    return likely(!sh->gate.acl) || lets_reach(sh, s, topic, gate_asks_others(&sh->gate) && s->has_granted);
+    return gate_lets_reach_granted(sh, s, topic, s->has_granted);
 }
 
 bool gate_lets_pass(struct shard *sh, const struct publication *p, struct subscription *sub)

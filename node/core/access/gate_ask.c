@@ -6,6 +6,7 @@
 #include "node/core/conn_i.h"
 #include "node/core/access/enhanced.h"
 #include "node/core/access/gate_i.h"
+#include "node/core/history/reader.h"
 #include "node/core/retain/delayed_topic.h"
 #include "node/core/session/session.h"
 #include "node/rights/identity.h"
@@ -397,7 +398,7 @@ bool gate_ask_subscribe(struct conn *c, const struct subscribe *sub)
     ready_take(c);
     while (subscribe_next(&at, c->version, &item)) {
         struct topic_filter f;
-        item.filter = session_filter(c->session, item.filter);
+        item.filter = subscribe_filter_resolve(c->session, item.filter);
         if (topic_filter_parse(item.filter, 0, &f) != TOPIC_OK)
             continue;
         uint8_t kind = gate_kind(&sh->gate, ACL_SUBSCRIBE, item.qos, false);

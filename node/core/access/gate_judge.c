@@ -134,7 +134,9 @@ struct acl_client gate_client(struct shard *sh, struct session *s)
     if (!s->ident && s->conn)
         ident_set_of_conn(s, s->conn, 0);
     else if (!s->ident)
-        ident_set(s, &(struct record_identity){.is_superuser = client_id_is_bridge(session_id(s))}, NULL);
+        ident_set(
+            s, &(struct record_identity){.is_superuser = s->is_history || client_id_is_bridge(session_id(s))},
+            NULL);
     return (struct acl_client){
         .client_id = session_id(s),
         .username = bytes_str(s->username),

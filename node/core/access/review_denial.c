@@ -6,6 +6,7 @@
 #include "node/core/access/own_acl.h"
 #include "node/core/access/review_walk.h"
 #include "node/core/conn_i.h"
+#include "node/core/history/reader.h"
 #include "node/core/mount.h"
 #include "node/core/clock/own_time.h"
 #include "node/core/publication.h"
@@ -108,7 +109,7 @@ bool review_holds_subscribe(struct conn *c, const struct subscribe *sub)
     if (!is_first_pass(c))
         return false;
     while (subscribe_next(&at, c->version, &item))
-        if (topic_filter_parse(session_filter(c->session, item.filter), 0, &f) == TOPIC_OK &&
+        if (topic_filter_parse(subscribe_filter_resolve(c->session, item.filter), 0, &f) == TOPIC_OK &&
             is_denial(c->shard,
                       gate_judge_filter(c->shard, c->session, acl_request(ACL_SUBSCRIBE, item.qos, false),
                                         f.filter, &is_whole)))

@@ -9,6 +9,7 @@
 
 struct history_request;
 struct shard;
+struct shard_message;
 
 /* Nodes exchange these numbers. */
 enum history_result {
@@ -27,9 +28,9 @@ const char *history_result_text(enum history_result result);
 typedef void history_done_fn(struct shard *sh, void *arg, enum history_result result,
                              const struct history_page *page);
 
-/* Reads one page. Copies the name and the query. HISTORY_OK also means that the history is open: it records
- * what is published from now on, at any node. HISTORY_UNAVAILABLE comes only after timeout_ms, or when the
- * node stops. */
+/* Reads one page. Copies the name and the query. Unless it begins at a position, HISTORY_OK also means that
+ * the history is open: it records what is published from now on, at any node. HISTORY_UNAVAILABLE comes only
+ * after timeout_ms, or when the node stops. */
 struct history_request *history_read(struct shard *sh, struct bytes name, const struct history_query *query,
                                      uint32_t timeout_ms, history_done_fn *done, void *arg);
 /* Deletes a history whose definition has been removed, and answers when that is committed. After a change of
@@ -38,5 +39,11 @@ struct history_request *history_delete(struct shard *sh, struct bytes name, uint
                                        history_done_fn *done, void *arg);
 /* Ends a request that is not done yet, without calling its function. */
 void history_request_cancel(struct history_request *r);
+
+/* ---- for the shard ---- */
+
+void history_on_page(struct shard *sh, const struct shard_message *m);
+void history_requests_tick(struct shard *sh);
+void history_requests_fini(struct shard *sh);
 
 #endif

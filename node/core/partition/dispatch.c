@@ -5,6 +5,8 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/consumer.h"
+#include "node/core/history/request.h"
+#include "node/core/history/serve.h"
 #include "node/core/partition/route_sync.h"
 #include "node/core/partition/shared_filters.h"
 #include "node/core/partition/slices.h"
@@ -443,6 +445,9 @@ void partitions_on_frame(struct shard *sh, struct shard_frame *frame)
         [MESSAGE_SYNCED] = tunnel_on_message,
         [MESSAGE_INJECTED] = tunnel_on_message,
         [MESSAGE_RIGHTS] = tunnel_on_message,
+        [MESSAGE_HISTORY_READ] = history_on_read,
+        [MESSAGE_HISTORY_DELETE] = history_on_delete,
+        [MESSAGE_HISTORY_PAGE] = history_on_page,
     };
     struct shard_message m = {.peer = (uint8_t)frame->peer, .from = frame->from};
     for (struct cursor c = cursor_of(bytes_of(frame->body, frame->n)); message_take(&c, &m);) {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node/core/backlog/groups.h"
+#include "node/core/history/histories.h"
 #include "node/core/partition/broadcast.h"
 #include "node/core/partition/slices.h"
 #include "storage/pieces.h"
@@ -422,6 +423,8 @@ void partition_end_turn(struct partition *p)
     if (p->failure == OK && p->handover.stage == HANDOVER_DRAINING) {
         source_spill(&p->source);
         broadcasts_spill(p);
+        if (p->shard->histories)
+            histories_flush(p->shard, p);
     }
     while (p->failure == OK && !p->persist.in_flight && partition_batch_is_due(p))
         batch_submit(p);

@@ -30,9 +30,11 @@ struct peers {
     uint32_t link_changes; /* links that have ended or begun: clients may have been elsewhere unheard */
     uint32_t missed; /* peers of which nothing has been heard since our start, and that may be starting too */
     uint64_t old; /* members that were not last seen with 0.3.0 or later, and so cannot read store format 2 */
-    uint64_t without_format_3; /* they run 0.3.0 or older, or have not said what they run */
-    uint64_t without_attrs;    /* members that were last seen without RPC_FEATURE_CLIENT_ATTRS */
-    uint64_t absent;           /* peers without a link */
+    uint64_t without_format_3;      /* they run 0.3.0 or older, or have not said what they run */
+    uint64_t without_attrs;         /* members that were last seen without RPC_FEATURE_CLIENT_ATTRS */
+    uint64_t without_histories;     /* members that are not known to have RPC_FEATURE_HISTORIES */
+    uint64_t shards_with_histories; /* that run a history or have a definition; written by the shards */
+    uint64_t absent;                /* peers without a link */
     uint64_t has_drain; /* not 0: a drain has begun, and a load balancer may close this node's connections */
     uint32_t is_draining;  /* clients are told to go to another node */
     uint32_t is_held;      /* and no message is taken: the sessions are being copied to another cluster */
@@ -97,18 +99,21 @@ static inline uint32_t peers_store_format(const struct peers *p)
     return peers_has_old(p) ? 1 : peers_get(&p->without_format_3) ? 2 : 3;
 }
 /* One thread at a time. */
+static inline void peers_bit_set(uint64_t *mask, uint32_t peer, bool is_set)
+{
+    __atomic_store_n(mask, (*mask & ~(1ull << peer)) | (uint64_t)is_set << peer, __ATOMIC_RELEASE);
+}
 static inline void peers_set_formats(struct peers *p, uint32_t peer, bool reads_2, bool reads_3)
 {
-    const uint64_t others = ~(1ull << peer);
-    __atomic_store_n(&p->old, (p->old & others) | (uint64_t)!reads_2 << peer, __ATOMIC_RELEASE);
-    __atomic_store_n(&p->without_format_3, (p->without_format_3 & others) | (uint64_t)!reads_3 << peer,
-                     __ATOMIC_RELEASE);
+    peers_bit_set(&p->old, peer, !reads_2);
+    peers_bit_set(&p->without_format_3, peer, !reads_3);
 }
-/* One thread at a time. */
-static inline void peers_set_attrs(struct peers *p, uint32_t peer, bool lacks_attrs)
+/* Whether nodes without RPC_FEATURE_HISTORIES are refused: as a leader, one would take a history for a
+ * client's session. No history is opened while such a node is a member, so others like it may still come
+ * then. */
+static inline bool peers_need_histories(const struct peers *p)
 {
-    __atomic_store_n(&p->without_attrs, (p->without_attrs & ~(1ull << peer)) | (uint64_t)lacks_attrs << peer,
-                     __ATOMIC_RELEASE);
+    return peers_get(&p->shards_with_histories) && !peers_get(&p->without_histories);
 }
 static inline bool peers_any(const struct peers *p)
 {

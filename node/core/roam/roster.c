@@ -13,6 +13,7 @@ enum {
     FLAG_FORMAT_2 = 2,
     FLAG_FORMAT_3 = 4,
     FLAG_ATTRS = 8,
+    FLAG_HISTORIES = 16,
     HEAD_N = 3 + 8 + NET_ADDR_N,
     KEY_MAX = 32
 };
@@ -32,7 +33,8 @@ static void record_put(struct shard *sh, const struct roster_entry *e)
     *p++ = VERSION;
     *p++ = (uint8_t)e->number;
     *p++ = (e->is_bare ? FLAG_BARE : 0) | (e->reads_format_2 ? FLAG_FORMAT_2 : 0) |
-           (e->reads_format_3 ? FLAG_FORMAT_3 : 0) | (e->lacks_attrs ? 0 : FLAG_ATTRS);
+           (e->reads_format_3 ? FLAG_FORMAT_3 : 0) | (e->lacks_attrs ? 0 : FLAG_ATTRS) |
+           (e->reads_histories ? FLAG_HISTORIES : 0);
     p = bytes_put(net_addr_put(be64_put(p, e->epoch), &e->addr), bytes_str(e->name));
     struct bytes k = key_put(key, &e->id), v = bytes_of(value, (uint32_t)(p - value));
     persist_put(sh, STORE_META, k, v);
@@ -90,6 +92,7 @@ static bool entry_take(struct node *n, struct bytes key, struct bytes value)
     e.reads_format_2 = value.p[2] & FLAG_FORMAT_2;
     e.reads_format_3 = value.p[2] & FLAG_FORMAT_3;
     e.lacks_attrs = !(value.p[2] & FLAG_ATTRS);
+    e.reads_histories = value.p[2] & FLAG_HISTORIES;
     e.epoch = be64_get(value.p + 3);
     memcpy(e.name, value.p + HEAD_N, value.n - HEAD_N);
     if (!node_id_is_zero(&n->roster[e.number].id))
@@ -97,7 +100,8 @@ static bool entry_take(struct node *n, struct bytes key, struct bytes value)
     n->roster[e.number] = e;
     n->peers.ids[e.number] = e.id;
     peers_set_formats(&n->peers, e.number, e.reads_format_2, e.reads_format_3);
-    peers_set_attrs(&n->peers, e.number, e.lacks_attrs);
+    peers_bit_set(&n->peers.without_attrs, e.number, e.lacks_attrs);
+    peers_bit_set(&n->peers.without_histories, e.number, !e.reads_histories);
     return true;
 }
 

@@ -28,7 +28,7 @@ struct roster_entry {
     char name[MEMBER_NAME_MAX];
     uint32_t number;
     bool is_bare; /* it has no local persistent sessions with subscriptions */
-    bool reads_format_2, reads_format_3;
+    bool reads_format_2, reads_format_3, reads_histories;
     bool lacks_attrs; /* see peers.without_attrs */
 };
 

@@ -65,8 +65,9 @@ struct pending {
 };
 
 struct suback {
-    bool awaits_store; /* it is said when the store has what it promises, */
-    bool awaits_peers; /* and when other nodes know of the subscriptions */
+    bool awaits_store;   /* it is said when the store has what it promises, */
+    bool awaits_peers;   /* and when other nodes know of the subscriptions */
+    bool awaits_readers; /* see history/reader.h */
     uint16_t n;
     uint8_t *codes;         /* n of them, behind this struct */
     const char *text;       /* static, or why, or NULL */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate.h"
 #include "node/core/backlog/backlog.h"
+#include "node/core/history/reader_deliver.h"
 #include "node/core/session/qos0_wait.h"
 #include "node/core/deliver.h"
 #include "node/core/note.h"
@@ -56,7 +57,8 @@ static void send_slot(struct session *s, struct slot *slot, uint64_t seq, enum a
                               .retain = said == ANSWER_CHANGED ? as->retain : slot->retain,
                               .dup = resend && slot->qos, /* [MQTT-3.3.1-1] */
                               .packet_id = slot->qos ? sendq_packet_id(seq) : 0};
-    bool sent = conn_publish(sh, s->conn, &p, &how);
+    bool sent = (likely(!slot->is_of_history) || history_reader_topic(s->conn, slot, &p.m.topic)) &&
+                conn_publish(sh, s->conn, &p, &how);
     if (sent && slot->qos) {
         slot->state = SLOT_SENT;
         const bool is_kept = !slot->is_leased && (session_is_persistent(s) || slot->is_job);
@@ -163,4 +165,6 @@ void session_pump(struct session *s)
         s->conn->awaits_commit = 1;
     else if (s->conn && unlikely(s->conn->awaits_commit))
         s->conn->awaits_commit = !qos0_wait_send(s->conn, UINT64_MAX);
+    while (s->conn && unlikely(conn_extra(s->conn)->readers != NULL) && history_readers_feed(s->conn))
+        queue_send(s);
 }

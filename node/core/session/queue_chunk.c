@@ -40,13 +40,26 @@ bool chunk_open(struct cursor *c, struct bytes chunk)
     return cursor_u8(c, &version) && version == CHUNK_VERSION;
 }
 
+static bool chunk_head_take(struct cursor *c, uint64_t *seq, uint8_t *bits, uint64_t *uid, struct bytes *ids)
+{
+    uint16_t ids_n;
+    return cursor_u64(c, seq) && cursor_u8(c, bits) && (!(*bits & HAS_UID) || cursor_u64(c, uid)) &&
+           cursor_u16(c, &ids_n) && cursor_bytes(c, 4u * ids_n, ids);
+}
+
+bool chunk_entry_view(struct cursor *c, uint64_t now_ms, struct bytes *ids, struct message_in *m,
+                      uint64_t *created_ms)
+{
+    uint64_t seq, uid;
+    uint8_t bits;
+    return chunk_head_take(c, &seq, &bits, &uid, ids) && msg_record_take_view(c, now_ms, m, created_ms);
+}
+
 bool chunk_entry_take(struct cursor *c, uint64_t ahead_ms, struct chunk_entry *out)
 {
     uint64_t uid = 0;
     uint8_t bits;
-    uint16_t ids_n;
-    if (!cursor_u64(c, &out->seq) || !cursor_u8(c, &bits) || ((bits & HAS_UID) && !cursor_u64(c, &uid)) ||
-        !cursor_u16(c, &ids_n) || !cursor_bytes(c, 4u * ids_n, &out->ids))
+    if (!chunk_head_take(c, &out->seq, &bits, &uid, &out->ids))
         return false;
     out->msg = msg_record_take(c);
     if (!out->msg)

@@ -3,6 +3,7 @@
 
 #include "node/core/backlog/backlog.h"
 #include "node/core/deliver.h"
+#include "node/core/history/recording.h"
 #include "node/core/note.h"
 #include "node/core/partition/gather.h"
 #include "node/core/session/blobs.h"
@@ -154,6 +155,8 @@ void queue_on_stored(struct session *s, const struct sealed *sealed)
         q->reserved = sealed->reserved;
     if (unlikely(q->rewrites != NULL))
         chunk_rewrites_on_stored(q);
+    if (unlikely(s->is_history))
+        history_on_stored(s, sealed->to);
     /* What is stored and not near its turn need not stay in memory. */
     if (!sendq_has_disk_part(q))
         q->load_at = chunk_first_of(q, q->win.end);

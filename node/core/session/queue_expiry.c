@@ -284,7 +284,7 @@ static bool queue_expire_step(struct session *s, uint64_t tick_cost_max)
 
 void queue_expire(struct session *s)
 {
-    while (queue_expire_step(s, TICK_COST))
+    while (!s->is_history && queue_expire_step(s, TICK_COST)) /* its readers skip expired messages */
         ;
 }
 

@@ -41,11 +41,10 @@ struct session *session_find_proxy(struct shard *sh, struct bytes id)
 
 struct session *session_find_any(struct shard *sh, struct bytes id)
 {
-    if (client_id_is_backlog(id))
-        return NULL;
     struct session *s = session_find(sh, id);
-    return s || !sh->partitions ? s
-                                : session_find_in(sh, sh->partitions->led[node_partition(sh->node, id)], id);
+    if (!s && sh->partitions)
+        s = session_find_in(sh, sh->partitions->led[node_partition(sh->node, id)], id);
+    return s && session_is_hidden(s) ? NULL : s;
 }
 
 struct session *session_new_apart(struct shard *sh, struct bytes id)

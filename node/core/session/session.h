@@ -72,6 +72,7 @@ struct session {
     uint8_t clean_start : 1;
     uint8_t has_shared : 1;  /* a shared subscription among its subscriptions */
     uint8_t is_backlog : 1;  /* it has the jobs of a shared subscription, see backlog/state.h */
+    uint8_t is_history : 1;  /* see history/state.h */
     uint8_t is_orphaned : 1; /* a backlog whose group has left the settings at since_ms, see backlog/keep.h */
     uint8_t is_stalled : 1;  /* a member that has acknowledged nothing for a while, though messages wait */
     uint8_t state_dirty : 1; /* its state record is to be written */
@@ -89,6 +90,12 @@ struct session {
                                   partition/tunnel/edge.h */
     char id[];
 };
+
+/* Whether the broker has made it for itself. Lists, counts and events leave such a session out. */
+static inline bool session_is_hidden(const struct session *s)
+{
+    return s->is_backlog || s->is_history;
+}
 
 static inline bool session_has_unreported_loss(const struct session *s)
 {

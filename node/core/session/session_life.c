@@ -5,6 +5,7 @@
 #include "node/core/backlog/member.h"
 #include "node/core/conn.h"
 #include "node/core/deliver.h"
+#include "node/core/history/life.h"
 #include "node/core/partition/broadcast.h"
 #include "node/core/partition/state.h"
 #include "node/core/roam/claim_tell.h"
@@ -31,6 +32,8 @@ static void ring_drop_pendings(struct ring *r)
 
 void session_free(struct session *s)
 {
+    if (s->is_history)
+        history_free(s);
     if (s->q) {
         ring_drop_pendings(&s->q->win);
         ring_drop_pendings(&s->q->tail);
@@ -103,7 +106,7 @@ static uint32_t session_clear(struct session *s)
     persist_forget(s);
     if (!s->partition)
         claim_tell_unheld(s);
-    return s->is_backlog ? jobs : lost;
+    return s->is_backlog ? jobs : s->is_history ? s->q->queued : lost;
 }
 
 void session_forget_loss(struct session *s)

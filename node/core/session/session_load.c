@@ -3,6 +3,7 @@
 
 #include "node/core/access/tenant.h"
 #include "node/core/backlog/backlog.h"
+#include "node/core/history/life.h"
 #include "node/core/partition/state.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/queue_disk.h"
@@ -131,6 +132,8 @@ static struct session *load_session(struct loader *l, uint64_t number, const str
     /* Session Present = 1 would tell the client that it need not subscribe again [MQTT-3.2.2-3]. */
     s->is_unheard = !load_subs(l, s) || r->may_lack_subs;
     load_state(l, s);
+    if (s->is_history)
+        history_on_loaded(s, l->rest);
     session_timer_start(s);
     l->loaded++;
     return s;

@@ -2,6 +2,7 @@
 #include "node/core/session/session_record.h"
 
 #include "node/core/access/gate_ident.h"
+#include "node/core/history/state.h"
 #include "node/core/mount.h"
 #include "node/core/session/session.h"
 #include "proto/base/mem.h"
@@ -29,6 +30,7 @@ struct record_session session_record(const struct session *s)
         .is_will_granted = s->will_granted,
         .is_fresh = s->is_fresh,
         .is_orphaned = s->is_orphaned,
+        .history = s->is_history ? history_of(s)->stored : (struct record_history){0},
         .identity = gate_ident_record(s->ident),
     };
 }

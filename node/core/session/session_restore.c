@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* session_restore() of session_record.h. Unlike the way to a record, it needs the ACL. */
 #include "node/core/access/gate.h"
+#include "node/core/history/life.h"
 #include "node/core/mount.h"
 #include "node/core/session/session.h"
 #include "node/core/session/session_record.h"
@@ -23,6 +24,7 @@ void session_restore(struct session *s, const struct record_session *r)
     s->will_granted = r->is_will_granted;
     s->is_fresh = r->is_fresh;
     s->is_orphaned = r->is_orphaned;
+    history_restore(s, r);
     gate_ident_restore(s, &r->identity);
     if (!r->will)
         return;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/session/session.h"
+#include "node/core/history/reader.h"
 #include "node/plugins/hooks/plugins_i.h"
 
 #include "node/core/access/gate_i.h"
@@ -19,14 +20,6 @@ static void filter_authorize(struct shard *sh, struct conn *c, const struct subs
         sh->gate.acl ? gate_subscribe(sh, c->session, item->filter, item->qos, &it->is_granted) : NULL;
     it->is_settled = true;
     it->denied = denied ? mem_text(denied) : NULL;
-}
-
-/* Resolves the filter to the form that the ACL and plugins see. Returns false for an invalid filter, which no
- * plugin is called for. */
-static bool filter_resolve(struct conn *c, struct subscribe_item *item, struct topic_filter *f)
-{
-    item->filter = session_filter(c->session, item->filter);
-    return topic_filter_parse(item->filter, 0, f) == TOPIC_OK;
 }
 
 /* Returns the part of a valid filter that plugins see. As in Mosquitto, it includes $share/GROUP/. */
@@ -60,7 +53,8 @@ static void subscribe_inspect(struct shard *sh, struct deferred_packet *h,
     struct subscribe_item item;
     struct topic_filter f;
     for (uint32_t i = 0; i < h->n && subscribe_next(&at, c->version, &item); i++) {
-        if (!filter_resolve(c, &item, &f))
+        item.filter = subscribe_filter_resolve(c->session, item.filter);
+        if (topic_filter_parse(item.filter, 0, &f) != TOPIC_OK)
             continue;
         struct gate_standing stands = gate_stands_filter(sh, c->session, item.qos, f.filter);
         if (stands.is_open)
@@ -77,8 +71,9 @@ static void unsubscribe_inspect(struct shard *sh, struct deferred_packet *h,
     struct subscribe at = *t->subscribe;
     struct subscribe_item item = {.qos = 0};
     struct topic_filter f;
-    for (uint32_t i = 0; i < h->n && unsubscribe_next(&at, &item.filter); i++)
-        if (filter_resolve(t->conn, &item, &f))
+    for (uint32_t i = 0; i < h->n && unsubscribe_next(&at, &item.filter); i++) {
+        item.filter = session_filter(t->conn->session, item.filter);
+        if (topic_filter_parse(item.filter, 0, &f) == TOPIC_OK)
             deferred_call(sh, h, i,
                           &(struct plugin_request){
                               .events = plugins_state(sh)->registration->events & UNSUBSCRIBE_EVENTS,
@@ -87,6 +82,7 @@ static void unsubscribe_inspect(struct shard *sh, struct deferred_packet *h,
                               .m = {.topic = filter_visible(item.filter)},
                           },
                           true);
+    }
 }
 
 enum answer plugins_on_filters(struct shard *sh, struct told_permit_filters *t)

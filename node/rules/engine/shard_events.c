@@ -145,7 +145,7 @@ static void on_connection_lost(struct shard *sh, const struct told_connection_lo
 
 static void on_session_ended(struct shard *sh, const struct told_session_ended *t)
 {
-    if (t->session->is_backlog)
+    if (session_is_hidden(t->session))
         return;
     struct event_fields f = session_event_begin(sh, ON_SESSION_TERMINATED, t->session);
     struct event_client who = rules_client(t->session, NULL);

@@ -145,6 +145,18 @@ static void backlogs_pin(void)
     PIN(HEAD("2e", "00", "00", "02") "6263", rights, .hello = bc);
 }
 
+static void histories_pin(void)
+{
+    PIN(HEAD("33", "01", "02", "2e") LEAD "0301" U64("04") U64("05") "00000006"
+                                                                     "000161"
+                                                                     "00026263",
+        history_read, .to = lead, .name = a, .filter = bc, .from_kind = 3, .from = 2, .until_kind = 1,
+        .until = 4, .every_ms = 5, .limit = 6, .waits = true);
+    PIN(HEAD("34", "00", "00", "14") LEAD "000161", history_delete, .to = lead, .name = a);
+    PIN(HEAD("35", "01", "02", "08") "0001000000026263", history_page, .end = 1, .has_gap = true,
+        .position = 2, .messages = bc);
+}
+
 static void each_kind_has_its_released_bytes(void **state)
 {
     (void)state;
@@ -152,6 +164,7 @@ static void each_kind_has_its_released_bytes(void **state)
     tunnels_pin();
     imports_and_mirrors_pin();
     backlogs_pin();
+    histories_pin();
 #define X(number, KIND, name, type) number,
     static const unsigned kinds[] = {SHARD_MESSAGES(X)};
 #undef X

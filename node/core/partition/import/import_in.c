@@ -7,6 +7,8 @@
 #include "node/core/backlog/member.h"
 #include "node/core/access/owner.h"
 #include "node/core/deliver.h"
+#include "node/core/history/life.h"
+#include "node/core/history/recording.h"
 #include "node/core/partition/broadcast.h"
 #include "node/core/partition/import/import_piece.h"
 #include "node/core/partition/proto_bytes.h"
@@ -92,6 +94,8 @@ static void session_make(struct intake *t)
 static void session_merge(struct intake *t)
 {
     struct session *s = t->session;
+    if (s->is_history)
+        history_on_merge(s, &t->record);
     COUNT(s->shard, SESSION_MERGED);
     __atomic_fetch_add(&s->shard->node->peers.sessions_merged, 1, __ATOMIC_RELAXED);
     if (s->conn || (s->awaits_edge && s->since_ms > t->record.offline_since_ms))
@@ -122,7 +126,8 @@ static bool session_begin(struct intake *t)
 static void subscriptions_take(struct intake *t)
 {
     struct record_sub r;
-    for (size_t i = 0; i < t->piece->n_subscriptions; i++) {
+    const bool keeps_own = t->session->is_history && t->session->subs_n;
+    for (size_t i = 0; !keeps_own && i < t->piece->n_subscriptions; i++) {
         if (!record_sub_read(&r, bytes_from(t->piece->subscriptions[i])))
             continue;
         const struct topic_filter f = {.group = r.group, .filter = r.filter};
@@ -179,6 +184,10 @@ static void entry_take(const struct intake *t, const struct chunk_entry *e)
     const enum slot_state state = state_of(t->piece, e->seq);
     if (e->seq < t->mark.end || e->seq < t->piece->low || state >= SLOT_RELEASED || !e->qos || e->qos > 2)
         return;
+    if (s->is_history) {
+        history_import(s, e);
+        return;
+    }
     slots_pad(t, e->seq);
     const bool is_in_place = keeps_number(t, e->seq);
     struct slot *slot = sendq_push(s->q, is_in_place ? UINT32_MAX : session_window_max(s));
@@ -212,7 +221,8 @@ static void messages_take(struct intake *t)
              msg_unref(e.msg))
             entry_take(t, &e);
     }
-    slots_pad(t, t->piece->end);
+    if (!t->session->is_history)
+        slots_pad(t, t->piece->end);
     if (t->session->is_backlog)
         backlog_on_session(t->session);
     t->mark.end = t->piece->end > t->mark.end ? t->piece->end : t->mark.end;

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/history/histories.h"
+
+#include "node/core/history/life.h"
+#include "node/core/history/reader.h"
+#include "node/core/history/recording.h"
+#include "node/core/history/retention.h"
+#include "node/core/history/serve.h"
+
+static void use_publish(const struct shard *sh)
+{
+    uint64_t *shards = &sh->node->peers.shards_with_histories;
+    const bool is_used = sh->settings->histories_n || !list_is_empty(&sh->histories->all);
+    if (is_used != (peers_get(shards) >> sh->number & 1))
+        __atomic_xor_fetch(shards, 1ull << sh->number, __ATOMIC_RELEASE);
+}
+
+void histories_init(struct shard *sh)
+{
+    if (!sh->settings->histories_n)
+        return;
+    histories_get(sh);
+    use_publish(sh);
+}
+
+void histories_tick(struct shard *sh)
+{
+    if (!sh->histories && !sh->settings->histories_n)
+        return;
+    histories_apply_settings(sh);
+    use_publish(sh);
+    list_each (l, &sh->histories->all) {
+        struct history *h = container_of(l, struct history, link);
+        if (h->flush_ms && sh->now_ms >= h->flush_ms && !session_is_inactive(h->session))
+            history_flush(h);
+    }
+    histories_retain(sh);
+    sh->histories->reads.is_pass_due = true;
+    history_requests_tick(sh);
+    history_readers_tick(sh);
+}
+
+void histories_flush(struct shard *sh, const struct partition *p)
+{
+    list_each (l, &sh->histories->all) {
+        struct history *h = container_of(l, struct history, link);
+        if (session_partition(h->session) == p)
+            history_flush(h);
+    }
+}
+
+void histories_uncount(const struct shard *sh, uint64_t *sessions, uint64_t *subscriptions)
+{
+    list_each (l, &sh->histories->all) {
+        const struct session *s = container_of(l, struct history, link)->session;
+        --*sessions;
+        *subscriptions -= session_is_inactive(s) ? 0 : s->subs_n;
+    }
+}
+
+void histories_fini(struct shard *sh)
+{
+    history_requests_fini(sh);
+    history_reads_fini(sh);
+    buffer_fini(&sh->histories->topic);
+    buffer_fini(&sh->histories->props);
+    free(sh->histories);
+    sh->histories = NULL;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_HISTORY_HISTORIES_H
+#define COVEY_CORE_HISTORY_HISTORIES_H
+
+/* The entry points of a shard into its histories. Only the first two may be called without sh->histories.
+ */
+
+#include <stdint.h>
+
+struct partition;
+struct shard;
+
+void histories_init(struct shard *sh);
+/* Also after a change of the settings. */
+void histories_tick(struct shard *sh);
+/* Has all messages committed that nobody waits for: those of a partition, or with NULL the local ones. */
+void histories_flush(struct shard *sh, const struct partition *p);
+/* Takes the histories out of the shard's counts. */
+void histories_uncount(const struct shard *sh, uint64_t *sessions, uint64_t *subscriptions);
+/* After the shard's sessions have been freed. */
+void histories_fini(struct shard *sh);
+
+#endif

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_HISTORY_RECORDING_H
+#define COVEY_CORE_HISTORY_RECORDING_H
+
+/* Appends messages to a history, and has them committed. */
+
+#include "proto/base/bytes.h"
+
+struct chunk_entry;
+struct history;
+struct publication;
+struct session;
+struct shard;
+
+/* The lowest position that a message can get now: the machine's time in microseconds. So a history that is
+ * restored from a backup, or deleted and created again, gives no position twice. */
+uint64_t history_clock(const struct shard *sh);
+
+/* Counts the history among p's receivers or refusals. With QoS 0, nobody waits for the commit. */
+void history_record(struct session *s, struct publication *p, unsigned qos);
+/* Appends a message of an imported history. */
+void history_import(struct session *s, const struct chunk_entry *e);
+/* Asks for a commit of the messages that nobody waits for, if there are any. */
+void history_flush(struct history *h);
+/* The messages before this sequence number are committed, and are about to leave the memory. */
+void history_on_stored(struct session *s, uint64_t seq_end);
+
+#endif

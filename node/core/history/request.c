@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/history/request.h"
+
+#include "node/core/history/state.h"
+#include "node/core/partition/message.h"
+
+/* A shard asks one leader for so many pages of the past at a time, which leaves the link to publishers. */
+enum { REPLAYS_MAX = 4 };
+
+struct history_request {
+    struct endpoint end; /* open while the request is sent */
+    struct list link;    /* in requests.unsent otherwise */
+    struct shard *shard;
+    struct leadership lead; /* that it was sent to, */
+    uint64_t generation;    /* over this generation of the link */
+    uint64_t deadline_ms;
+    uint32_t place;
+    bool is_delete;
+    bool is_paused; /* until the next tick */
+    struct bytes name;
+    struct history_query query;
+    history_done_fn *done;
+    void *arg;
+    uint8_t text[];
+};
+
+const char *history_result_text(enum history_result result)
+{
+    static const char *const texts[] = {
+        [HISTORY_OK] = "The history has answered",
+        [HISTORY_UNAVAILABLE] = "The history has no leader, or is not open yet",
+        [HISTORY_NOT_FOUND] = "There is no such history",
+        [HISTORY_NOT_COVERED] = "The history records a topic that does not cover this filter",
+        [HISTORY_UNREADABLE] = "The store of the history has failed",
+        [HISTORY_STILL_DEFINED] = "The history is still defined on the node that runs it",
+        [HISTORY_OLD_MEMBERS] = "A member of the cluster runs a release without histories",
+    };
+    return texts[result];
+}
+
+static bool leader_lacks_histories(const struct history_request *r)
+{
+    const struct shard *sh = r->shard;
+    const uint32_t peer = sh->partitions ? leader_link(sh, r->place) : LINKS;
+    return peer != LINKS && !(sh->partitions->links[peer].features & RPC_FEATURE_HISTORIES);
+}
+
+static void request_try(struct history_request *r)
+{
+    struct shard *sh = r->shard;
+    const struct history_query *q = &r->query;
+    const uint32_t peer = sh->partitions ? leader_link(sh, r->place) : LINK_SELF;
+    uint32_t *replays = &sh->histories->requests.replays[r->place];
+    if (r->is_paused || peer == LINKS || leader_lacks_histories(r) || (!q->waits && *replays >= REPLAYS_MAX))
+        return;
+    *replays += !q->waits;
+    if (sh->partitions) {
+        r->lead = leadership_known(sh, r->place);
+        r->generation = sh->partitions->links[peer].generation;
+    }
+    list_del(&r->link);
+    endpoint_connect(sh, &sh->histories->requests.sent, &r->end, peer, r->place);
+    if (r->is_delete)
+        SEND(sh, &r->end, history_delete, .to = r->lead, .name = r->name);
+    else
+        SEND(sh, &r->end, history_read, .to = r->lead, .name = r->name, .filter = q->filter,
+             .from_kind = (uint8_t)q->from.kind, .from = q->from.value, .until_kind = (uint8_t)q->until.kind,
+             .until = q->until.value, .every_ms = q->every_ms, .limit = q->limit, .waits = q->waits);
+}
+
+static void requests_try(struct shard *sh)
+{
+    list_each_safe (l, &sh->histories->requests.unsent)
+        request_try(container_of(l, struct history_request, link));
+}
+
+/* An answer to what was sent is ignored from now on. */
+static void request_withdraw(struct history_request *r)
+{
+    struct histories *all = r->shard->histories;
+    if (!r->end.id)
+        return;
+    all->requests.replays[r->place] -= !r->query.waits;
+    endpoint_close(&all->requests.sent, &r->end);
+    list_push(&all->requests.unsent, &r->link);
+}
+
+static struct history_request *request_start(const struct history_request *like, uint32_t timeout_ms)
+{
+    struct history_request *r = mem_alloc(sizeof *r + like->name.n + like->query.filter.n);
+    uint8_t *text = r->text;
+    *r = *like;
+    r->name = bytes_keep(&text, like->name.n <= HISTORY_NAME_MAX ? like->name : bytes_str(""));
+    r->query.filter = bytes_keep(&text, like->query.filter);
+    r->place = history_place(r->shard, r->name);
+    r->deadline_ms = r->shard->now_ms + timeout_ms;
+    list_push(&histories_get(r->shard)->requests.unsent, &r->link);
+    request_try(r);
+    return r;
+}
+
+struct history_request *history_read(struct shard *sh, struct bytes name, const struct history_query *query,
+                                     uint32_t timeout_ms, history_done_fn *done, void *arg)
+{
+    return request_start(
+        &(struct history_request){.shard = sh, .name = name, .query = *query, .done = done, .arg = arg},
+        timeout_ms);
+}
+
+struct history_request *history_delete(struct shard *sh, struct bytes name, uint32_t timeout_ms,
+                                       history_done_fn *done, void *arg)
+{
+    return request_start(
+        &(struct history_request){.shard = sh, .name = name, .is_delete = true, .done = done, .arg = arg},
+        timeout_ms);
+}
+
+void history_request_cancel(struct history_request *r)
+{
+    request_withdraw(r);
+    list_del(&r->link);
+    free(r);
+}
+
+static void request_finish(struct history_request *r, enum history_result result,
+                           const struct history_page *page)
+{
+    const struct history_request ended = *r;
+    history_request_cancel(r);
+    requests_try(ended.shard); /* before the next request of the same reader */
+    ended.done(ended.shard, ended.arg, result, page);
+}
+
+void history_on_page(struct shard *sh, const struct shard_message *m)
+{
+    const struct message_history_page *page = &m->history_page;
+    struct endpoint *e = sh->histories ? endpoint_find(&sh->histories->requests.sent, m) : NULL;
+    if (!e)
+        return;
+    struct history_request *r = container_of(e, struct history_request, end);
+    if (page->result == HISTORY_UNAVAILABLE || page->result > HISTORY_OLD_MEMBERS ||
+        page->end > HISTORY_PAGE_UNTIL) {
+        request_withdraw(r);
+        r->is_paused = true;
+        return;
+    }
+    request_finish(r, page->result,
+                   &(struct history_page){page->messages, page->position, page->end, page->has_gap});
+}
+
+static bool request_may_be_lost(const struct history_request *r)
+{
+    const struct partitions *all = r->shard->partitions;
+    return all && (!leadership_eq(&all->leaders[r->place].lead, &r->lead) ||
+                   all->links[r->end.peer].generation != r->generation);
+}
+
+/* Ends the requests that are overdue at this time, and sends those again that may be lost. */
+static void requests_review(struct shard *sh, uint64_t now_ms)
+{
+    struct histories *all = sh->histories;
+    struct list failed;
+    list_init(&failed);
+    list_each_safe (l, &all->requests.sent.all) {
+        struct history_request *r = container_of(l, struct history_request, end.link);
+        if (now_ms >= r->deadline_ms || request_may_be_lost(r))
+            request_withdraw(r);
+    }
+    list_each_safe (l, &all->requests.unsent) {
+        struct history_request *r = container_of(l, struct history_request, link);
+        r->is_paused = false;
+        if (now_ms < r->deadline_ms && !leader_lacks_histories(r))
+            continue;
+        list_del(l);
+        list_push(&failed, l);
+    }
+    for (struct list *l; (l = list_pop(&failed));) {
+        struct history_request *r = container_of(l, struct history_request, link);
+        request_finish(r, leader_lacks_histories(r) ? HISTORY_OLD_MEMBERS : HISTORY_UNAVAILABLE,
+                       &(struct history_page){0});
+    }
+    requests_try(sh);
+}
+
+void history_requests_tick(struct shard *sh)
+{
+    requests_review(sh, sh->now_ms);
+}
+
+void history_requests_fini(struct shard *sh)
+{
+    requests_review(sh, UINT64_MAX);
+    endpoints_fini(&sh->histories->requests.sent);
+}

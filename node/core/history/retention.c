@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/history/retention.h"
+
+#include "node/core/history/ops.h"
+#include "node/core/partition/state.h"
+#include "node/core/session/queue_disk.h"
+
+enum {
+    RETENTION_MS = 1000,
+    EXCESS_BYTES = 256 << 10, /* a history that is so much too large does not wait for that interval */
+    TURN_MESSAGES = 1000,
+    TURN_BYTES = 1 << 20,
+    BATCH_CHUNKS = 8192,        /* deleted in one batch, about */
+    MARGIN_BYTES_MAX = 1 << 30, /* histories leave a quarter of the store to sessions, and at most this */
+};
+
+struct slot *history_oldest(struct history *h)
+{
+    struct session *s = h->session;
+    struct sendq *q = s->q;
+    while (q->sent < q->tail.first) {
+        if (q->win.first == q->win.end) {
+            if (!queue_refill(s))
+                return NULL;
+            continue;
+        }
+        if (!queue_fetch(s, q->sent))
+            return NULL;
+        if (ring_at(&q->win, q->sent)->msg)
+            return ring_at(&q->win, q->sent);
+        sendq_done(q, q->sent++);
+    }
+    if (!sendq_is_waiting(q))
+        queue_on_drained(s);
+    return NULL;
+}
+
+/* Returns true if the next turn has more to drop. */
+static bool history_trim(struct history *h)
+{
+    struct session *s = h->session;
+    struct sendq *q = s->q;
+    uint64_t messages = 0, bytes = 0;
+    for (; messages < TURN_MESSAGES && bytes < TURN_BYTES && q->chunks_n < BATCH_CHUNKS; messages++) {
+        const struct slot *slot = history_oldest(h);
+        const bool is_within_limits = slot && q->queued_bytes <= h->stored.bytes_max &&
+                                      slot->msg->created_ms + h->stored.age_ms_max > s->shard->wall_ms;
+        if (!slot || (is_within_limits && q->queued_bytes <= h->space_bytes)) {
+            h->is_retention_due = false;
+            break;
+        }
+        if (is_within_limits) {
+            COUNT(s->shard, HISTORY_TRIMMED);
+            h->trimmed_ms = s->shard->now_ms;
+        }
+        if (slot_position(slot) > h->stored.dropped)
+            h->stored.dropped = slot_position(slot);
+        bytes += msg_size(slot->msg);
+        sendq_count_out(q, slot);
+        sendq_done(q, q->sent++);
+    }
+    if (messages) {
+        persist_session(s);
+        persist_touch(s);
+    }
+    return h->is_retention_due && messages;
+}
+
+static void trim_all(struct shard *sh, void *unused)
+{
+    struct histories *all = sh->histories;
+    (void)unused;
+    all->is_retention_called = false;
+    list_each (l, &all->all) {
+        struct history *h = container_of(l, struct history, link);
+        if (h->is_retention_due && history_is_running(h))
+            all->is_retention_called |= history_trim(h);
+    }
+    if (all->is_retention_called)
+        shard_call(sh, sh->number, trim_all, NULL);
+}
+
+/* A message takes more of the store than its size, and the store's usage lags behind. So in each interval the
+ * histories take half of the free space at most, and give back half of what is lacking. */
+static uint64_t space_of(const struct history *h, uint64_t used, uint64_t max)
+{
+    const struct partition *p = session_partition(h->session);
+    const uint64_t bytes = h->session->q->queued_bytes, count = h->session->shard->settings->histories_n;
+    const uint64_t limit = max - (max / 4 < MARGIN_BYTES_MAX ? max / 4 : MARGIN_BYTES_MAX);
+    if (used > limit)
+        return bytes - (used - limit < bytes ? used - limit : bytes) / 2;
+    if (p && !p->has_room) /* the other replicas are full */
+        return bytes - bytes / 16;
+    return bytes + (limit - used) / 2 / (count ? count : 1);
+}
+
+void histories_retain(struct shard *sh)
+{
+    struct histories *all = sh->histories;
+    const struct history_ops *ops = sh->node->conf.histories;
+    const bool is_due = sh->now_ms >= all->look_ms && !list_is_empty(&all->all);
+    uint64_t used = 0, max = 0;
+    if (is_due)
+        all->look_ms = sh->now_ms + RETENTION_MS;
+    if (is_due && ops)
+        ops->usage(ops->ctx, &used, &max);
+    list_each (l, &all->all) {
+        struct history *h = container_of(l, struct history, link);
+        if (!history_is_running(h))
+            continue;
+        if (max)
+            h->space_bytes = space_of(h, used, max);
+        const uint64_t bytes_max =
+            h->space_bytes < h->stored.bytes_max ? h->space_bytes : h->stored.bytes_max;
+        h->is_retention_due |= is_due || h->session->q->queued_bytes > bytes_max + EXCESS_BYTES;
+    }
+    if (!all->is_retention_called)
+        trim_all(sh, NULL);
+}

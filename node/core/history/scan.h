@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_HISTORY_SCAN_H
+#define COVEY_CORE_HISTORY_SCAN_H
+
+/* Reads one page of a history from a snapshot of its store. It needs no shard, so any thread can run it. */
+
+#include "node/core/history/page.h"
+#include "proto/base/buffer.h"
+#include "storage/store.h"
+
+/* Which unreadable chunks a scan skips, as a gap. It fails at the others, which a replica may still have. */
+enum history_skip {
+    HISTORY_SKIP_LOST,      /* those that a repair has emptied */
+    HISTORY_SKIP_MALFORMED, /* also those that the store reads without an error */
+    HISTORY_SKIP_ALL,
+};
+
+/* All times are by the machine's clock. */
+struct history_scan {
+    uint64_t session;  /* its number */
+    uint64_t seq_end;  /* the search for the first chunk stays below this sequence number */
+    uint64_t shift_ms; /* added to a stored time, it gives the machine's */
+    uint64_t now_ms;
+    enum history_skip skips;
+    struct bytes filter;
+    bool resumes; /* the reader has had all up to `after`, so messages that are gone since are a gap */
+    uint64_t after, since_ms;
+    uint64_t until_position, until_ms; /* inclusive */
+    uint64_t every_ms;
+    uint32_t limit;
+};
+
+struct history_scanned {
+    struct history_page page;
+    struct buffer memory; /* of page.messages; the caller frees it, also after an error */
+    uint64_t time_ms;     /* of the last message that the scan has passed; 0: it has passed none */
+};
+
+/* ERR_NOTFOUND: the snapshot does not have the history. */
+MUST_USE enum err history_scan_run(struct store_reader *snapshot, const struct history_scan *scan,
+                                   struct history_scanned *out);
+
+#endif

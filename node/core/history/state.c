@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/history/state.h"
+
+#include "node/core/partition/message.h"
+
+struct histories *histories_get(struct shard *sh)
+{
+    if (sh->histories)
+        return sh->histories;
+    struct histories *all = mem_zalloc(sizeof *all);
+    list_init(&all->all);
+    list_init(&all->reads.held);
+    list_init(&all->reads.ready);
+    endpoints_init(&all->requests.sent);
+    list_init(&all->requests.unsent);
+    list_init(&all->readers);
+    __atomic_store_n(&sh->histories, all, __ATOMIC_RELAXED);
+    return all;
+}
+
+struct history *history_of(const struct session *s)
+{
+    CHECK(s->is_history);
+    struct list *l = s->shard->histories->all.next;
+    while (container_of(l, struct history, link)->session != s)
+        l = l->next;
+    return container_of(l, struct history, link);
+}
+
+struct history *history_find(struct shard *sh, const struct partition *p, struct bytes name)
+{
+    uint8_t id[HISTORY_ID_MAX];
+    const struct session *s = session_find_in(sh, p, history_id_put(id, name));
+    return s && s->is_history ? history_of(s) : NULL;
+}
+
+/* A name that is too long gives the id of no history. */
+struct bytes history_id_put(uint8_t out[HISTORY_ID_MAX], struct bytes name)
+{
+    name.n = name.n <= HISTORY_NAME_MAX ? name.n : 0;
+    bytes_put(bytes_put(out, bytes_str(HISTORY_PREFIX)), name);
+    return bytes_of(out, HISTORY_PREFIX_N + name.n);
+}
+
+struct bytes history_name(const struct history *h)
+{
+    return bytes_of(h->session->id + HISTORY_PREFIX_N, (size_t)h->session->id_n - HISTORY_PREFIX_N);
+}
+
+struct bytes history_topic(const struct history *h)
+{
+    return h->session->subs_n ? route_filter(h->session->subs[0]->route) : bytes_str("");
+}
+
+uint32_t history_place(const struct shard *sh, struct bytes name)
+{
+    uint8_t id[HISTORY_ID_MAX];
+    return (sh->partitions ? node_partition : node_home)(sh->node, history_id_put(id, name));
+}
+
+bool history_belongs_here(const struct shard *sh, struct bytes name, struct partition **p)
+{
+    const uint32_t place = history_place(sh, name);
+    *p = sh->partitions ? sh->partitions->led[place] : NULL;
+    return sh->partitions ? *p && (*p)->failure == OK : place == sh->number;
+}
+
+bool history_is_running(const struct history *h)
+{
+    const struct session *s = h->session;
+    return s->partition ? !session_is_inactive(s) && session_partition(s)->failure == OK
+                        : !s->shard->partitions;
+}

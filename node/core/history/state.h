@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_HISTORY_STATE_H
+#define COVEY_CORE_HISTORY_STATE_H
+
+/* A history is the queue of a session with the id $history/NAME, which no client can use. Each message has
+ * its position in the place of two Subscription Identifiers. Positions rise along the queue, and times never
+ * fall. docs/internals/histories.md has the design. */
+
+#include "node/core/history/definition.h"
+#include "node/core/partition/endpoint.h"
+#include "node/core/session/session.h"
+#include "proto/base/buffer.h"
+#include "proto/record/record.h"
+
+/* It lives as long as its session. */
+struct history {
+    struct list link;
+    struct session *session;
+    struct record_history stored;
+    uint64_t serial;            /* no other history of this shard has had it */
+    uint64_t newest, newest_ms; /* the position and the time of the last message */
+    uint64_t committed;         /* the position of the last message in the store */
+    uint64_t unstored_bytes;
+    uint64_t flush_ms;    /* when messages that nobody waits for need a commit; 0: there are none */
+    uint64_t space_bytes; /* what the store's free space allows it to have */
+    uint64_t trimmed_ms;  /* when it last dropped a message for that; 0: never */
+    bool is_retention_due;
+    enum { HISTORY_UNANNOUNCED, HISTORY_ANNOUNCING, HISTORY_OPEN } stage;
+};
+
+/* The part of one shard. Times are monotonic. */
+struct histories {
+    struct list all; /* the histories that it runs */
+    uint64_t serial;
+    uint64_t look_ms;
+    bool is_retention_called;
+    struct {
+        struct list held;  /* until a commit */
+        struct list ready; /* for a scan */
+        uint32_t n, scanning;
+        uint64_t pass_ms; /* the last pass over the held ones */
+        bool is_pass_due;
+    } reads; /* that it serves, see serve.h */
+    struct {
+        struct endpoints sent;
+        struct list unsent;
+        uint32_t replays[PARTITIONS_MAX]; /* by the place of their history: sent reads that do not wait */
+    } requests;                           /* see request.h */
+    struct list readers;                  /* see reader.h */
+    struct buffer topic, props;           /* of the message that a reader is being given */
+};
+
+enum { HISTORY_PREFIX_N = sizeof HISTORY_PREFIX - 1, HISTORY_ID_MAX = HISTORY_PREFIX_N + HISTORY_NAME_MAX };
+
+/* Makes sh->histories if there is none. */
+struct histories *histories_get(struct shard *sh);
+/* The history of a session with is_history. */
+struct history *history_of(const struct session *s);
+/* p NULL: among the local sessions. NULL: there is none. */
+struct history *history_find(struct shard *sh, const struct partition *p, struct bytes name);
+
+struct bytes history_id_put(uint8_t out[HISTORY_ID_MAX], struct bytes name);
+struct bytes history_name(const struct history *h);
+/* Empty while an import has yet to bring the subscription. */
+struct bytes history_topic(const struct history *h);
+/* The partition of the history with this name, or on a single node its shard. */
+uint32_t history_place(const struct shard *sh, struct bytes name);
+/* Whether this shard is to run that history. *p is its partition, or NULL on a single node. */
+bool history_belongs_here(const struct shard *sh, struct bytes name, struct partition **p);
+/* False while its partition loads or closes, and for a local history that waits for its import. */
+bool history_is_running(const struct history *h);
+
+static inline void slot_position_set(struct slot *slot, uint64_t position)
+{
+    slot_ids_set(slot, (const uint32_t[]){(uint32_t)(position >> 32), (uint32_t)position}, 2);
+}
+
+static inline uint64_t slot_position(const struct slot *slot)
+{
+    return slot->ids_n == 2 ? (uint64_t)slot_ids(slot)[0] << 32 | slot_ids(slot)[1] : 0;
+}
+
+static inline bool members_lack_histories(const struct shard *sh)
+{
+    return peers_get(&sh->node->peers.without_histories) != 0;
+}
+
+#endif
