@@ -68,6 +68,7 @@ covey_library(NAME node_core SOURCES
   history/reader.c
   history/reader_count.c
   history/reader_deliver.c
+  history/reader_filter.c
   history/recording.c
   history/request.c
   history/retention.c

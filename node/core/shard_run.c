@@ -282,7 +282,7 @@ static struct conn *__attribute__((noinline)) dirty_take_to_end(struct shard *sh
         if (sh->groups)
             groups_end_turn(sh);
         if (sh->histories)
-            history_reads_release(sh);
+            histories_end_turn(sh);
         if (sh->partitions)
             partitions_end_turn(sh);
         if (list_is_empty(&sh->dirty))

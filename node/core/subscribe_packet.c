@@ -7,6 +7,7 @@
 #include "node/core/access/ruling.h"
 #include "node/core/exclusive.h"
 #include "node/core/history/reader.h"
+#include "node/core/history/reader_filter.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
 #include "node/core/partition/announce.h"

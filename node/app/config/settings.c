@@ -84,10 +84,22 @@ static bool clients_bring_acls(const struct config *conf)
            conf->has_user_sources;
 }
 
+static void definitions_add(struct settings *set, const struct config *conf)
+{
+    set->rewrite_rules = conf->rewrite_rules;
+    set->rules = conf->rules;
+    set->connectors = conf->connectors;
+    set->actions = conf->actions;
+    set->sources = conf->sources;
+    set->auto_subscribe = conf->auto_subscribe_topics;
+    set->histories = conf->history_definitions;
+    set->histories_n = conf->histories_n;
+}
+
 struct settings settings_of(const struct config *conf)
 {
     const struct config_mqtt *m = &conf->mqtt;
-    return (struct settings){
+    struct settings set = {
         .listener = "",
         .anonymous_allowed = m->allow_anonymous == CONFIG_YES,
         .packet_size_max = clamp32(m->max_packet_size),
@@ -114,8 +126,6 @@ struct settings settings_of(const struct config *conf)
         .queue_len_max = limit32(m->max_mqueue_len),
         .queue_bytes_max = limit64(m->max_mqueue_bytes),
         .backlogs = backlog_settings_of(conf),
-        .histories = conf->history_definitions,
-        .histories_n = conf->histories_n,
         .orphan_expiry_s = seconds(m->orphaned_queue_expiry_ms),
         .bridge_queue_len_max = limit32(m->max_bridge_mqueue_len),
         .bridge_queue_bytes_max = limit64(m->max_bridge_mqueue_bytes),
@@ -135,12 +145,6 @@ struct settings settings_of(const struct config *conf)
         .slow_subs_max = clamp32(conf->slow_subs.top_k_num),
         .slow_subs_expiry_ms = conf->slow_subs.expire_interval_ms,
         .journal_bytes = conf->journal.enable ? conf->journal.size : 0,
-        .rewrite_rules = conf->rewrite_rules,
-        .rules = conf->rules,
-        .connectors = conf->connectors,
-        .actions = conf->actions,
-        .sources = conf->sources,
-        .auto_subscribe = conf->auto_subscribe_topics,
         .delayed_available = conf->delayed.enable,
         .delayed_count_max = limit64(conf->delayed.max_delayed_messages),
         .flapping_count_max = conf->flapping.enable ? clamp32(conf->flapping.max_count) : 0,
@@ -155,6 +159,8 @@ struct settings settings_of(const struct config *conf)
         .overload = overload_limits_of(conf),
         .limits = {quota_of(conf, LIMIT_USER), quota_of(conf, LIMIT_ADDRESS), quota_of(conf, LIMIT_TENANT)},
     };
+    definitions_add(&set, conf);
+    return set;
 }
 
 struct settings settings_of_listener(const struct config *conf, const struct config_listener *l)

@@ -6,7 +6,7 @@
 #include "node/core/conn_i.h"
 #include "node/core/access/enhanced.h"
 #include "node/core/access/gate_i.h"
-#include "node/core/history/reader.h"
+#include "node/core/history/reader_filter.h"
 #include "node/core/retain/delayed_topic.h"
 #include "node/core/session/session.h"
 #include "node/rights/identity.h"

@@ -6,7 +6,7 @@
 #include "node/core/access/own_acl.h"
 #include "node/core/access/review_walk.h"
 #include "node/core/conn_i.h"
-#include "node/core/history/reader.h"
+#include "node/core/history/reader_filter.h"
 #include "node/core/mount.h"
 #include "node/core/clock/own_time.h"
 #include "node/core/publication.h"

@@ -34,10 +34,15 @@ void histories_tick(struct shard *sh)
         if (h->flush_ms && sh->now_ms >= h->flush_ms && !session_is_inactive(h->session))
             history_flush(h);
     }
-    histories_retain(sh);
     sh->histories->reads.is_pass_due = true;
     history_requests_tick(sh);
     history_readers_tick(sh);
+}
+
+void histories_end_turn(struct shard *sh)
+{
+    histories_retain(sh);
+    history_reads_release(sh);
 }
 
 void histories_flush(struct shard *sh, const struct partition *p)

@@ -13,6 +13,7 @@ struct shard;
 void histories_init(struct shard *sh);
 /* Also after a change of the settings. */
 void histories_tick(struct shard *sh);
+void histories_end_turn(struct shard *sh);
 /* Has all messages committed that nobody waits for: those of a partition, or with NULL the local ones. */
 void histories_flush(struct shard *sh, const struct partition *p);
 /* Takes the histories out of the shard's counts. */

@@ -4,6 +4,7 @@
 #include "node/core/clock/own_time.h"
 #include "node/core/deliver.h"
 #include "node/core/history/reader_count.h"
+#include "node/core/history/reader_filter.h"
 #include "node/core/note.h"
 #include "node/core/refusals.h"
 #include "node/core/subscribe.h"
@@ -140,43 +141,6 @@ void history_readers_tick(struct shard *sh)
 
 /* ---- subscribing ---- */
 
-struct reader_filter {
-    struct bytes from, inner;
-};
-
-/* The filter begins with the prefix. */
-static struct reader_filter filter_split(struct bytes filter)
-{
-    struct reader_filter f = {0};
-    uint32_t at = HISTORY_PREFIX_N;
-    topic_level_next(filter, &at, &f.from);
-    f.inner = at < filter.n ? bytes_of(filter.p + at, filter.n - at) : bytes_str("");
-    return f;
-}
-
-static bool may_have_readers(const struct session *s)
-{
-    return !session_is_persistent(s) && !s->is_proxy;
-}
-
-/* A subscription from the time without histories stays an ordinary one. */
-bool history_filter_is_reader(struct session *s, struct bytes filter)
-{
-    struct topic_filter f;
-    if (likely(!s->shard->settings->histories_n))
-        return false;
-    if (topic_filter_parse(filter, 0, &f) != TOPIC_OK)
-        return client_id_is_history(filter);
-    return client_id_is_history(f.filter) && !session_sub_of(s, &f);
-}
-
-struct bytes subscribe_filter_resolve(struct session *s, struct bytes filter)
-{
-    const bool has_inner =
-        client_id_is_history(filter) && may_have_readers(s) && history_filter_is_reader(s, filter);
-    return session_filter(s, has_inner ? filter_split(filter).inner : filter);
-}
-
 static enum reason reader_refuse(struct suback *b, enum reason code, const char *text)
 {
     b->text = text;
@@ -190,14 +154,12 @@ enum reason history_reader_judge(const struct session *s, const struct subscribe
     struct history_from from;
     if (!client_id_is_history(item->filter))
         return reader_refuse(b, RC_TOPIC_FILTER_INVALID, not_shared);
-    const struct reader_filter f = filter_split(item->filter);
+    const struct reader_filter f = reader_filter_split(item->filter);
     const char *fault = f.inner.n ? history_from_parse(f.from, &from)
                                   : "Expected $history/FROM/FILTER, as in $history/1h/plant/#";
-    if (!fault && memchr(f.from.p, '+', f.from.n))
-        fault = "A topic filter cannot have the + of a time zone: give the time in UTC, with Z";
     if (fault)
         return reader_refuse(b, RC_TOPIC_FILTER_INVALID, fault);
-    if (!may_have_readers(s))
+    if (!session_may_read_histories(s))
         return reader_refuse(
             b, RC_IMPLEMENTATION_SPECIFIC,
             "Only a clean session can read a history: resume with $history/@POSITION/FILTER");
@@ -229,7 +191,7 @@ static struct history_reader *reader_new(struct conn *c, struct bytes name, stru
                           : "The history has as many readers on this node as are allowed";
         return NULL;
     }
-    const struct reader_filter parts = filter_split(subscribed);
+    const struct reader_filter parts = reader_filter_split(subscribed);
     struct history_reader *r = mem_alloc(sizeof *r + name.n + subscribed.n + filter.n);
     uint8_t *text = r->text;
     *r = (struct history_reader){.conn = c,

@@ -41,10 +41,6 @@ struct history_reader {
     uint8_t text[];
 };
 
-/* Whether a filter in the session's SUBSCRIBE asks for a reader. */
-bool history_filter_is_reader(struct session *s, struct bytes filter);
-/* The filter that is authorized for a SUBSCRIBE: as session_filter(), and of a reader its inner filter. */
-struct bytes subscribe_filter_resolve(struct session *s, struct bytes filter);
 /* Checks what needs no rights. Both functions return the code for the SUBACK, and set b->text for a refusal.
  */
 enum reason history_reader_judge(const struct session *s, const struct subscribe_item *item,

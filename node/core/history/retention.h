@@ -8,7 +8,7 @@
 
 /* The oldest committed message of a running history; NULL: it has none, or that waits for a repair. */
 struct slot *history_oldest(struct history *h);
-/* Applies the limits of the shard's histories. Call it at each tick. */
+/* Applies the limits of the shard's histories. Call it at the end of each turn. */
 void histories_retain(struct shard *sh);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/session/session.h"
-#include "node/core/history/reader.h"
+#include "node/core/history/reader_filter.h"
 #include "node/plugins/hooks/plugins_i.h"
 
 #include "node/core/access/gate_i.h"
