@@ -170,6 +170,25 @@ static void copy_text(char *to, size_t size, const uint8_t *p, size_t n)
     to[n] = 0;
 }
 
+/* Reads the user properties at the start of a block. */
+static void take_user_properties(struct wire_packet *k, const uint8_t *p, size_t n)
+{
+    enum { USER_PROPERTY = 38 };
+    char pair[2][32];
+    for (size_t at = 0; at < n && p[at++] == USER_PROPERTY;) {
+        for (int i = 0; i < 2; i++) {
+            const size_t size = at + 2 <= n ? (size_t)p[at] << 8 | p[at + 1] : n;
+            if (at + 2 + size > n)
+                die("a short user property");
+            copy_text(pair[i], sizeof pair[i], p + at + 2, size);
+            at += 2 + size;
+        }
+        if (strcmp(pair[0], "history-position") == 0)
+            k->position = strtoull(pair[1], NULL, 10);
+        k->has_gap |= strcmp(pair[0], "history-gap") == 0;
+    }
+}
+
 static void take_publish(struct wire_packet *k, int version, const uint8_t *p, size_t n)
 {
     size_t topic_n = n < 2 ? 0 : (size_t)p[0] << 8 | p[1], at = 2 + topic_n, props = 0;
@@ -184,6 +203,7 @@ static void take_publish(struct wire_packet *k, int version, const uint8_t *p, s
         size_t used = get_varint(p + at, n - at, &props);
         if (!used || at + used + props > n)
             die("bad PUBLISH properties");
+        take_user_properties(k, p + at + used, props);
         at += used + props;
     }
     copy_text(k->payload, sizeof k->payload, p + at, n - at);

@@ -108,6 +108,17 @@ uint32_t judge_published(uint32_t client, uint32_t session, uint32_t topic, unsi
     return judge.messages_n++;
 }
 
+uint32_t judge_messages(void)
+{
+    return judge.messages_n;
+}
+
+struct published judge_message(uint32_t message)
+{
+    const struct message *m = &judge.messages[message];
+    return (struct published){m->client, m->session, m->topic, m->qos, m->is_acked};
+}
+
 void judge_delayed(uint32_t message, uint32_t ms)
 {
     judge.messages[message].due_ms = run.world->now_ms + ms;

@@ -11,7 +11,7 @@
 
 static const char usage[] =
     "covey-sim-partitions [--from SEED] [--seeds N] [--trace]\n"
-    "                     [--nodes N] [--partitions N] [--mixed-shards] [--no-ids]\n"
+    "                     [--nodes N] [--partitions N] [--mixed-shards] [--no-ids] [--histories]\n"
     "                     [--imports | --breaks | --handovers | --mirrors | --sick]\n"
     "\n"
     "Replicated sessions on Raft under random faults. The seed chooses the number of nodes, the\n"
@@ -20,6 +20,8 @@ static const char usage[] =
     "Without --nodes there are 3 or 5, and without --partitions 4.\n"
     "With --mixed-shards each node has 1, 3, 12 or 20 shards, changing at each start.\n"
     "With --no-ids some clients connect without a client id.\n"
+    "With --histories there are histories and their readers, and no local sessions. It does not go\n"
+    "with --imports or --mirrors.\n"
     "With --imports the sessions are local at first, and are imported under faults.\n"
     "With --breaks the only faults are broken connections between nodes, which double nothing.\n"
     "With --handovers leaders only hand over, which loses and doubles nothing with any QoS.\n"
@@ -43,7 +45,7 @@ struct run run;
 static struct {
     uint64_t nodes; /* 0: by the seed */
     uint64_t partitions;
-    bool has_mixed_shards, has_no_ids;
+    bool has_mixed_shards, has_no_ids, has_histories;
 } options = {.partitions = WORLD_PARTITIONS};
 
 /* One node is in trouble at a time, or two of five or more. */
@@ -203,7 +205,15 @@ static void step(void)
     world_step(run.world);
     judge_deaths();
     clients_step();
+    if (options.has_histories)
+        readers_step();
     balance_step();
+}
+
+static const char *promises_missing(void)
+{
+    const char *missing = options.has_histories ? readers_missing() : NULL;
+    return missing ? missing : judge_missing();
 }
 
 static void settle(void)
@@ -214,7 +224,7 @@ static void settle(void)
                               : trouble.until_ms     ? "trouble"
                               : !run.world->is_unfounded && !world_is_safe(run.world)
                                   ? "a partition lacks a replica"
-                                  : judge_missing();
+                                  : promises_missing();
         if (missing && run.world->now_ms > until_ms)
             finding("%s", missing);
         since_ms = missing ? run.world->now_ms : since_ms;
@@ -314,10 +324,12 @@ static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
     if (options.has_no_ids)
         clients_drop_ids();
     requests_init();
+    if (options.has_histories)
+        readers_init();
     if (has_imports)
         world_set_founded(run.world, false);
     settle();
-    run.world->serves = seed % 5 < 2 && !has_imports && !has_sick_node;
+    run.world->serves = seed % 5 < 2 && !has_imports && !has_sick_node && !options.has_histories;
     clients_start_publishing();
     if (has_imports)
         local_run();
@@ -358,6 +370,8 @@ int main(int argc, char **argv)
             options.has_mixed_shards = true;
         } else if (strcmp(argv[i], "--no-ids") == 0) {
             options.has_no_ids = true;
+        } else if (strcmp(argv[i], "--histories") == 0) {
+            options.has_histories = true;
         } else if (!strcmp(argv[i], "--imports") || !strcmp(argv[i], "--breaks") ||
                    !strcmp(argv[i], "--handovers") || !strcmp(argv[i], "--mirrors") ||
                    !strcmp(argv[i], "--sick")) {
@@ -382,5 +396,8 @@ int main(int argc, char **argv)
            t->unjudged[UNJUDGED_LOCAL], t->unjudged[UNJUDGED_IMPORT]);
     printf("%" PRIu64 " waits for an answer judged, the longest of %" PRIu64 " ms\n", t->answers,
            t->answer_ms_max);
+    if (options.has_histories)
+        printf("%" PRIu64 " messages recorded, %" PRIu64 " read, %" PRIu64 " gaps\n", t->recorded, t->read,
+               t->gaps);
     return 0;
 }

@@ -26,6 +26,7 @@ struct totals {
     uint64_t judged, unjudged[UNJUDGED_KINDS]; /* pairs of an acknowledged message and a subscriber */
     uint64_t answers, answer_ms_max;           /* that progress.c has judged */
     uint64_t acked, delivered, leaders, connections, wills, disks_lost;
+    uint64_t recorded, read, gaps; /* of histories */
 };
 
 struct run {
@@ -98,6 +99,31 @@ void progress_answered(uint32_t client);
 void progress_pauses(uint32_t client, uint64_t ms);
 void progress_refused(uint32_t client, uint32_t node);
 
+/* ---- readers.c ---- */
+
+enum { HISTORY_WHOLE, HISTORY_SHORT, HISTORIES };
+
+void readers_init(void);
+void readers_step(void);
+/* As judge_missing(). At the end of a run it has the histories judged, and deletes them. */
+const char *readers_missing(void);
+
+/* ---- recorded.c ---- */
+
+/* A reader has got a message. Its topic is TOPICS if it reads all. */
+struct read_step {
+    uint32_t reader, topic, message;
+    bool has_gap;
+    uint64_t previous, position;
+};
+
+void recorded_init(void);
+void recorded_note(const struct read_step *step);
+/* The next position for a reader of this topic, as far as any reader knows; 0: none. */
+uint64_t recorded_next(uint32_t topic, uint64_t position);
+const char *recorded_missing(void);
+void recorded_judge(void);
+
 /* ---- requests.c ---- */
 
 void requests_init(void);
@@ -108,6 +134,12 @@ void requests_step(void);
 void judge_init(void);
 /* The order of a publisher's messages counts within one session. Returns the message's number. */
 uint32_t judge_published(uint32_t client, uint32_t session, uint32_t topic, unsigned qos, bool is_local);
+struct published {
+    uint32_t client, session, topic, qos;
+    bool is_acked;
+};
+uint32_t judge_messages(void);
+struct published judge_message(uint32_t message);
 /* The message is published to $delayed, for so long. */
 void judge_delayed(uint32_t message, uint32_t ms);
 /* The server has got the message's request. */

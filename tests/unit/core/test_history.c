@@ -1,0 +1,335 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/unit/core/broker.h"
+
+#include "node/core/history/definition.h"
+#include "node/core/history/info.h"
+#include "node/core/history/request.h"
+#include "proto/base/check.h"
+#include "storage/walk.h"
+
+#include <stdio.h>
+
+static struct {
+    struct broker *b;
+    struct history_definition definition;
+    struct client publisher;
+    bool is_answered;
+    enum history_result result;
+    struct history_page page;
+    char payloads[256]; /* of that page, each followed by a space */
+    struct history_info info;
+} t;
+
+static void turns(void)
+{
+    for (int i = 0; i < 8; i++) {
+        broker_turn_end(t.b->sh);
+        broker_commit(t.b);
+        struct mailbag *bag = shard_outbox_take(t.b->sh, 0);
+        if (bag)
+            shard_on_mail(t.b->sh, bag);
+    }
+}
+
+static void pass(uint64_t ms)
+{
+    broker_wait(t.b, ms);
+    turns();
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    t.b = broker_new();
+    t.definition = (struct history_definition){
+        .name = "h", .topic = "t/#", .age_ms_max = 600000, .bytes_max = 1 << 30, .qos = 2};
+    t.b->settings.histories = &t.definition;
+    t.b->settings.histories_n = 1;
+    pass(10000);
+    open_sender(t.b, &t.publisher, &sender5);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    client_lose(&t.publisher);
+    broker_free(t.b);
+    return 0;
+}
+
+static void crash(void)
+{
+    client_lose(&t.publisher);
+    broker_power_cycle(t.b, store_mem_clone(t.b->store));
+    open_sender(t.b, &t.publisher, &sender5);
+}
+
+/* Publishes the numbers from..to, each in a chunk of its own. */
+static void record(unsigned from, unsigned to, uint64_t pause_ms)
+{
+    for (char payload[16]; from <= to; from++) {
+        snprintf(payload, sizeof payload, "%u", from);
+        client_publish(&t.publisher, QOS1, 1, from % 2 ? "t/odd" : "t/even", payload);
+        expect_nothing(&t.publisher);
+        pass(pause_ms);
+        expect_ack(&t.publisher, PUBACK, 1, 0);
+    }
+}
+
+static void on_answer(struct shard *sh, void *arg, enum history_result result,
+                      const struct history_page *page)
+{
+    struct history_message m;
+    size_t n = 0;
+    (void)sh, (void)arg;
+    t.is_answered = true;
+    t.result = result;
+    t.page = *page;
+    t.payloads[0] = 0;
+    for (struct cursor c = cursor_of(page->messages); n < sizeof t.payloads && history_message_take(&c, &m);)
+        n += (size_t)snprintf(t.payloads + n, sizeof t.payloads - n, "%.*s ", (int)m.m.payload.n,
+                              (const char *)m.m.payload.p);
+}
+
+static const char *page_read(struct history_query query)
+{
+    query.filter = query.filter.n ? query.filter : bytes_str("t/#");
+    t.is_answered = false;
+    history_read(t.b->sh, bytes_str("h"), &query, 5000, on_answer, NULL);
+    turns();
+    return !t.is_answered ? "waits" : t.result == HISTORY_OK ? t.payloads : history_result_text(t.result);
+}
+#define expect_page(payloads, ...) \
+    assert_string_equal(page_read((struct history_query){__VA_ARGS__}), payloads)
+#define AFTER(position) .from = {HISTORY_FROM_POSITION, (position)}
+
+static void on_info(void *ctx, const struct history_info *info)
+{
+    (void)ctx;
+    t.info = *info;
+}
+
+static struct history_info info(void)
+{
+    t.info = (struct history_info){0};
+    histories_each(t.b->sh, on_info, NULL);
+    return t.info;
+}
+
+static void from_has_four_forms(void **state)
+{
+    static const struct {
+        const char *text;
+        struct history_from from;
+    } good[] = {{"all", {HISTORY_FROM_ALL, 0}},
+                {"0s", {HISTORY_FROM_AGE, 0}},
+                {"1h30m", {HISTORY_FROM_AGE, 5400000}},
+                {"@17", {HISTORY_FROM_POSITION, 17}},
+                {"1970-01-01T00:00:01.5-01:00", {HISTORY_FROM_TIME, 3601500}},
+                {"1969-01-01T00:00:00Z", {HISTORY_FROM_TIME, 0}}};
+    static const char *const bad[] = {"",
+                                      "60",
+                                      "-1h",
+                                      "@",
+                                      "@1h",
+                                      "@9223372036854775808",
+                                      "+",
+                                      "2026-02-30T00:00:00Z",
+                                      "2026-01-01T00:00:00"};
+    struct history_from from;
+    (void)state;
+    for (size_t i = 0; i < array_len(good); i++) {
+        assert_null(history_from_parse(bytes_str(good[i].text), &from));
+        assert_int_equal(from.kind, good[i].from.kind);
+        assert_int_equal(from.value, good[i].from.value);
+    }
+    for (size_t i = 0; i < array_len(bad); i++)
+        assert_non_null(history_from_parse(bytes_str(bad[i]), &from));
+}
+
+static void the_narrowest_history_is_chosen(void **state)
+{
+    static const struct history_definition all[] = {{.name = "a", .topic = "#"},
+                                                    {.name = "d", .topic = "t/+"},
+                                                    {.name = "c", .topic = "+/x"},
+                                                    {.name = "b", .topic = "t/#"}};
+    static const char *const cases[][2] = {{"t/x", "c"}, {"t/y", "d"},   {"t/+", "d"}, {"t", "b"},
+                                           {"t/#", "b"}, {"t/y/z", "b"}, {"+/+", "a"}};
+    const struct settings set = {.histories = all, .histories_n = array_len(all)};
+    (void)state;
+    for (size_t i = 0; i < array_len(cases); i++)
+        assert_string_equal(history_definition_choose(&set, bytes_str(cases[i][0]))->name, cases[i][1]);
+    assert_null(history_definition_choose(&set, bytes_str("$SYS/x")));
+}
+
+static void a_page_follows_its_query(void **state)
+{
+    const uint64_t first_ms = t.b->wall_ms;
+    (void)state;
+    record(0, 199, 100);
+    expect_page("197 198 199 ", .from = {HISTORY_FROM_AGE, 300});
+    assert_int_equal(t.page.end, HISTORY_PAGE_NEWEST);
+    expect_page("11 13 ", .filter = bytes_str("t/odd"), .from = {HISTORY_FROM_TIME, first_ms + 1000},
+                .until = {HISTORY_FROM_TIME, first_ms + 1300});
+    assert_int_equal(t.page.end, HISTORY_PAGE_UNTIL);
+    expect_page("14 15 ", AFTER(t.page.position), .limit = 2);
+    assert_int_equal(t.page.end, HISTORY_PAGE_MORE);
+    expect_page("0 50 ", .every_ms = 5000, .limit = 2);
+    expect_page("100 150 ", AFTER(t.page.position), .every_ms = 5000);
+    expect_page("waits", AFTER(t.page.position), .waits = true);
+    record(200, 200, 0);
+    assert_string_equal(t.payloads, "200 ");
+    expect_page(history_result_text(HISTORY_NOT_COVERED), .filter = bytes_str("#"));
+}
+
+static void retention_drops_the_oldest_and_leaves_a_gap(void **state)
+{
+    (void)state;
+    record(0, 9, 1000);
+    expect_page("0 ", .limit = 1);
+    const uint64_t first = t.page.position, newest = info().position;
+    t.definition.bytes_max = info().bytes / 10 * 4 + 4;
+    pass(1000);
+    expect_page("6 7 8 9 ", AFTER(first));
+    assert_true(t.page.has_gap);
+    t.definition.age_ms_max = 4500;
+    pass(1000);
+    crash();
+    expect_page("8 9 ", .limit = 0);
+    assert_false(t.page.has_gap);
+    assert_int_equal(info().messages, 2);
+    pass(5000);
+    assert_int_equal(info().bytes + store_count(t.b->store, STORE_QUEUE), 0);
+    record(10, 10, 0);
+    expect_page("10 ", AFTER(newest));
+    assert_false(t.page.has_gap);
+}
+
+static void positions_rise_though_the_clock_goes_back(void **state)
+{
+    (void)state;
+    record(0, 2, 1000);
+    const uint64_t newest = info().position;
+    t.b->wall_ms -= 3600000;
+    crash();
+    record(3, 3, 0);
+    expect_page("3 ", AFTER(newest));
+}
+
+static void qos_0_is_stored_within_a_second_and_is_bounded(void **state)
+{
+    char payload[400] = "";
+    (void)state;
+    t.definition.qos = 0;
+    pass(100);
+    client_publish(&t.publisher, QOS1, 1, "t/a", "x");
+    expect_ack(&t.publisher, PUBACK, 1, 0);
+    pass(500);
+    assert_int_equal(store_count(t.b->store, STORE_QUEUE), 0);
+    pass(400);
+    crash();
+    expect_page("x ", .limit = 0);
+    memset(payload, 'y', sizeof payload - 1);
+    for (int i = 0; i < 20000; i++)
+        client_publish(&t.publisher, 0, 0, "t/a", payload);
+    assert_in_range(info().bytes, 8 << 20, (8 << 20) + 1000);
+    assert_int_equal(info().messages + broker_count(t.b, C_DROPPED_HISTORY), 20001);
+}
+
+static void a_failed_commit_records_nothing(void **state)
+{
+    (void)state;
+    record(0, 0, 0);
+    client_publish(&t.publisher, QOS1, 1, "t/a", "refused");
+    broker_commit_fails(t.b, ERR_IO);
+    expect_ack(&t.publisher, PUBACK, 1, RC_IMPLEMENTATION_SPECIFIC);
+    record(1, 1, 1000);
+    expect_page("0 1 ", .limit = 0);
+    assert_int_equal(info().messages, 2);
+}
+
+static void a_damaged_chunk_is_a_gap(void **state)
+{
+    struct store_walk w = {.table = STORE_QUEUE};
+    struct store_batch batch;
+    (void)state;
+    record(0, 4, 0);
+    store_batch_init(&batch);
+    assert_int_equal(store_look_begin(&w.reader, t.b->store), OK);
+    for (int i = 0; i < 3; i++)
+        assert_true(store_walk_next(&w));
+    store_batch_put(&batch, STORE_QUEUE, w.key, bytes_str("damaged"));
+    store_look_end(w.reader);
+    assert_int_equal(store_commit(t.b->store, &(const struct store_batch *){&batch}, 1), OK);
+    store_batch_fini(&batch);
+    expect_page("0 1 ", .limit = 0);
+    assert_false(t.page.has_gap);
+    expect_page("3 4 ", AFTER(t.page.position));
+    assert_true(t.page.has_gap);
+}
+
+static void a_slow_reader_holds_one_page(void **state)
+{
+    struct client reader;
+    (void)state;
+    t.b->settings.inflight_max = 1;
+    record(0, 1, 0);
+    open_sender(t.b, &reader, &(struct connect_how){.id = "reader", .version = V311, .clean = true});
+    client_subscribe(&reader, 1, "$history/all/t/#", 1);
+    expect_nothing(&reader);
+    turns();
+    expect_suback(&reader, 1, 1);
+    t.definition.age_ms_max = 1500;
+    record(2, 9, 1000);
+    client_ack(&reader, 0x40, expect_publish(&reader, QOS1, "$history/all/t/even", "0"));
+    client_ack(&reader, 0x40, expect_publish(&reader, QOS1, "$history/all/t/odd", "1"));
+    turns();
+    expect_publish(&reader, QOS1, "$history/all/t/odd", "9");
+    assert_int_equal(broker_count(t.b, C_HISTORY_GAPS), 1);
+    client_lose(&reader);
+}
+
+static enum history_result deletion(void)
+{
+    history_delete(t.b->sh, bytes_str("h"), 5000, on_answer, NULL);
+    turns();
+    return t.result;
+}
+
+static void only_a_deletion_ends_a_history(void **state)
+{
+    (void)state;
+    assert_int_equal(broker_sessions(t.b), 1); /* the publisher */
+    assert_int_equal(deletion(), HISTORY_STILL_DEFINED);
+    t.definition.topic = "u";
+    record(0, 0, 1000);
+    assert_int_equal(info().state, HISTORY_STATE_TOPIC_DIFFERS);
+    t.b->settings.histories_n = 0;
+    crash();
+    record(1, 1, 1000);
+    assert_int_equal(info().state, HISTORY_STATE_UNDEFINED);
+    expect_page("0 1 ", .limit = 0);
+    assert_int_equal(deletion(), HISTORY_OK);
+    assert_int_equal(deletion(), HISTORY_NOT_FOUND);
+    assert_int_equal(store_count(t.b->store, STORE_QUEUE) + store_count(t.b->store, STORE_SESSIONS), 0);
+}
+
+#define HISTORY_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(from_has_four_forms),
+        cmocka_unit_test(the_narrowest_history_is_chosen),
+        HISTORY_TEST(a_page_follows_its_query),
+        HISTORY_TEST(retention_drops_the_oldest_and_leaves_a_gap),
+        HISTORY_TEST(positions_rise_though_the_clock_goes_back),
+        HISTORY_TEST(qos_0_is_stored_within_a_second_and_is_bounded),
+        HISTORY_TEST(a_failed_commit_records_nothing),
+        HISTORY_TEST(a_damaged_chunk_is_a_gap),
+        HISTORY_TEST(a_slow_reader_holds_one_page),
+        HISTORY_TEST(only_a_deletion_ends_a_history),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
