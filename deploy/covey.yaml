@@ -1125,6 +1125,12 @@ auto_subscribe:
 # Example: {jobs: {ack_timeout: 30s, max_attempts: 5, dead_letter_topic: dead}}
 #shared_groups: ""
 
+# Histories by their names, each of which records the messages of a topic filter; empty: none. Name
+# a history here when clients need the past messages of a topic.
+# Value: maps and lists, or the same as JSON in one line (reload)
+# Example: {plant: {topic: "plant/#", max_age: 7d, max_bytes: 1GB}}
+#histories: ""
+
 rule_engine:
   # Rules by their ids, each with sql and actions, see docs/guide/rules.md; empty: none. Use it to
   # make other messages of messages, or to send them to servers.
