@@ -24,7 +24,7 @@ enum { POLL_MS = 1, RETRY_MS = 5, PROGRESS_MS = 1000, PATIENCE_MS = 30000, NODE_
 struct backup {
     struct admin_env *env; /* NULL: the backup was freed while a node was asked */
     uint64_t started_ms;
-    bool skips_down_nodes;
+    bool skips_down_nodes, skips_history;
     bool has_blobs, has_old_node; /* as the answers to PIECE_READY have said */
     /* This node is the last, so that it has what the others have told it before their answers. */
     char nodes[REPLICATION_NODES_MAX][NODE_NAME_MAX];
@@ -358,6 +358,7 @@ static void piece_ask(struct backup *b)
     const struct piece_request r = {.step = (uint8_t)b->step,
                                     .partition = is_node ? PIECE_OF_NODE : (uint8_t)(b->unit - b->nodes_n),
                                     .lane = lane_of(b),
+                                    .skips_history = b->skips_history,
                                     .cursor = b->cursor};
     const char *node = node_to_ask(b);
     struct text request = {0};
@@ -431,6 +432,7 @@ struct backup *backup_new(struct admin_env *env, const struct backup_options *o,
     b->env = env;
     b->started_ms = o->started_ms;
     b->skips_down_nodes = o->skips_down_nodes;
+    b->skips_history = o->skips_history;
     b->lacks = json_pack("{so}", "other_files", other_files_list(env->conf.data_dir, env->conf.backup->dir));
     json_put(b->lacks, "missing_access", missing_access_list(env));
     b->shared = (struct shared_scan){.secrets = &b->secrets, .ahead_ms = piece_ahead_ms(env->conf.node, 0)};

@@ -25,10 +25,12 @@ struct backup;
 struct file_fault;
 struct secret;
 
-/* The command line sends the words "backup" BACKUP_STREAM_WORD [passphrase file] [BACKUP_SKIP_WORD], and the
+/* The command line sends the words "backup" BACKUP_STREAM_WORD [passphrase file] [options], and the
  * output is the text of the answer. */
-#define BACKUP_STREAM_WORD "--stream"
-#define BACKUP_SKIP_WORD   "--skip-down-nodes"
+#define BACKUP_STREAM_WORD     "--stream"
+#define BACKUP_SKIP_WORD       "--skip-down-nodes"
+#define BACKUP_NO_HISTORY_WORD "--no-history"
+#define BACKUP_OPTIONS         "[" BACKUP_SKIP_WORD "] [" BACKUP_NO_HISTORY_WORD "]"
 
 /* Each but the first has a text for the operator. */
 enum backup_notice {
@@ -43,6 +45,7 @@ struct backup_options {
     const struct secret *passphrase; /* in place of the file; may be NULL */
     uint64_t started_ms;             /* wall clock; not later than the first backup_produce() */
     bool skips_down_nodes;           /* else a member that is down makes the backup fail */
+    bool skips_history;              /* histories are copied without their messages */
 };
 
 enum backup_state { BACKUP_IS_RUNNING, BACKUP_HAS_FAILED, BACKUP_IS_WHOLE };

@@ -4,6 +4,7 @@
 
 /* The keys below `backup`. The strings live until the next reload. */
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct backup_conf {
@@ -14,6 +15,7 @@ struct backup_conf {
     uint64_t keep;
     uint64_t max_age_ms;     /* 0: there is no alarm */
     uint64_t min_free_bytes; /* 0: auto */
+    bool with_history;
 };
 
 #endif

@@ -20,6 +20,8 @@ static bool session_check(struct backup_tally *t, struct bytes entry)
         return false;
     const bool has_id = r.client_id.n && r.client_id.n <= UINT16_MAX;
     t->backlogs += bytes_starts(r.client_id, bytes_str(BACKLOG_ID_PREFIX));
+    t->is_history = client_id_is_history(r.client_id);
+    t->histories += t->is_history;
     /* As at a node's start: the time of a session without a stamp does not count. */
     t->is_expired = r.stamp && r.offline_since_ms && r.expiry_s != SECONDS_FOREVER &&
                     t->now_ms >= r.offline_since_ms + (uint64_t)r.expiry_s * 1000;
@@ -58,6 +60,7 @@ static bool message_count(struct backup_tally *t, const struct chunk_entry *e, u
     const uint8_t state = is_new && e->seq - t->low < t->states_n ? t->states[e->seq - t->low] : SLOT_READY;
     t->end = e->seq >= t->end ? e->seq + 1 : t->end;
     t->messages += is_new && state < SLOT_RELEASED;
+    t->recorded += t->is_history && is_new && state < SLOT_RELEASED;
     t->expired.their_messages += t->is_expired && is_new && state < SLOT_RELEASED;
     if (is_new && state == SLOT_READY) {
         t->expired.queued += !t->is_expired && msg_is_expired(e->msg, t->now_ms);

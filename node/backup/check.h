@@ -9,9 +9,10 @@
 
 /* Begins as zeros. */
 struct backup_tally {
-    uint64_t messages; /* that are queued or in flight, in all sessions so far */
-    uint64_t backlogs; /* the sessions that are backlogs of shared subscriptions */
-    uint64_t now_ms;   /* the caller's: the time by which `expired` is judged */
+    uint64_t messages;            /* that are queued or in flight, in all sessions so far */
+    uint64_t backlogs;            /* the sessions that are backlogs of shared subscriptions */
+    uint64_t histories, recorded; /* the sessions that are histories, and their part of `messages` */
+    uint64_t now_ms;              /* the caller's: the time by which `expired` is judged */
     struct backup_expired {
         uint64_t sessions, their_messages;
         uint64_t queued; /* in the other sessions */
@@ -22,7 +23,7 @@ struct backup_tally {
     uint64_t low;                  /* the first sequence number that is not finished */
     uint64_t end;                  /* the sequence number behind the last message */
     uint64_t queued, queued_bytes; /* as in its state record, but counted in its chunks */
-    bool is_expired;
+    bool is_expired, is_history;
     uint32_t states_n;
     uint8_t states[UINT16_MAX];
 };

@@ -91,7 +91,11 @@ void transfer_counts_put(struct text *out, const char *verb, const struct transf
     text_printf(out, "%s: ", verb);
     if (n->of[DUMP_ORIGIN])
         text_printf(out, "%llu sessions, %llu subscriptions, %llu queued messages, ", transfer_sessions(n),
-                    (unsigned long long)n->of[DUMP_SUBSCRIPTION], (unsigned long long)n->tally.messages);
+                    (unsigned long long)(n->of[DUMP_SUBSCRIPTION] - n->tally.histories),
+                    (unsigned long long)(n->tally.messages - n->tally.recorded));
+    if (n->tally.histories)
+        text_printf(out, "%llu histories with %llu messages, ", (unsigned long long)n->tally.histories,
+                    (unsigned long long)n->tally.recorded);
     text_printf(out, "%llu retained messages, %llu delayed messages, %llu bans, %llu users, %llu API keys",
                 (unsigned long long)n->of[DUMP_RETAINED], (unsigned long long)n->of[DUMP_DELAYED],
                 (unsigned long long)n->of[DUMP_BANS], (unsigned long long)n->of[DUMP_USER],
@@ -386,14 +390,16 @@ static void stream_free(void *backup)
 static void backup_stream(struct call *c)
 {
     struct file_fault fault = {""};
-    const bool skips = call_has(c, BACKUP_SKIP_WORD);
+    const bool skips = call_has(c, BACKUP_SKIP_WORD), skips_history = call_has(c, BACKUP_NO_HISTORY_WORD);
     if (strcmp(c->args[0], BACKUP_STREAM_WORD) != 0) {
         call_fail(c, "Type this in a shell: covey ctl backup <file>");
         return;
     }
-    const struct backup_options options = {.passphrase_file = c->args_n - skips > 1 ? c->args[1] : NULL,
+    const struct backup_options options = {.passphrase_file =
+                                               c->args_n - skips - skips_history > 1 ? c->args[1] : NULL,
                                            .started_ms = wall_ms(),
-                                           .skips_down_nodes = skips};
+                                           .skips_down_nodes = skips,
+                                           .skips_history = skips_history};
     c->state = backup_new(c->env, &options, &fault);
     c->state_free = stream_free;
     if (!c->state) {
@@ -406,8 +412,8 @@ static void backup_stream(struct call *c)
 }
 
 const struct command commands_transfer[] = {
-    {"backup", NULL, "<file> [<passphrase file>] [" BACKUP_SKIP_WORD "]",
-     "Back up the node or the whole cluster, with its sessions, to a new file; - is standard output", 1, 3,
+    {"backup", NULL, "<file> [<passphrase file>] " BACKUP_OPTIONS,
+     "Back up the node or the whole cluster, with its sessions, to a new file; - is standard output", 1, 4,
      COMMAND_CHANGES, backup_stream},
     {"export", NULL, "<file> [<passphrase file>]",
      "Export retained and delayed messages, bans, users, API keys and rules to a new file", 1, 2,

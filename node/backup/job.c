@@ -179,7 +179,8 @@ struct backup_job *backup_job_new(const struct backup_job_conf *conf)
     const struct backup_options options = {.passphrase_file = admin->backup->passphrase_file,
                                            .passphrase = conf->passphrase,
                                            .started_ms = started_ms,
-                                           .skips_down_nodes = true};
+                                           .skips_down_nodes = true,
+                                           .skips_history = !admin->backup->with_history};
     j->source = backup_new(conf->env, &options, &j->fault);
     j->timer = evtimer_new(conf->env->base, on_job_timer, j);
     const uint64_t wait_ms = started_ms > now_ms ? started_ms - now_ms : 0;

@@ -10,6 +10,8 @@
  *     cursor   be64 group id | be64 epoch | be64 batch | be64 bound | be64 session | be64 end of its queue |
  *              u8 table | be16 length, key
  *
+ * With PIECE_SESSIONS, which uses no lane, the lane 255 leaves out the messages of histories.
+ *
  * If the asking node takes blobs, both begin with "BKP2", and the cursor goes on with be16 length, the
  * entries of struct scan_blobs. */
 
@@ -58,6 +60,7 @@ struct piece_cursor {
 
 struct piece_request {
     uint8_t step, partition, lane;
+    bool skips_history;
     struct piece_cursor cursor;
 };
 

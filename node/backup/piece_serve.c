@@ -158,6 +158,7 @@ static enum piece_result scan_run(struct serving *s, struct store_reader *reader
                         .ahead_ms = piece_ahead_ms(s->env->conf.node, s->time_offset),
                         .stamp = s->request.cursor.bound,
                         .lane = s->request.lane,
+                        .skips_history = s->request.skips_history,
                         .is_partition = s->request.partition != PIECE_OF_NODE};
     const bool has_more = scan_piece(&scan, subject);
     if (!s->env->conf.cluster && !scan.is_cut) /* a single node has no other copy */

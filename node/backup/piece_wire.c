@@ -3,6 +3,8 @@
 
 #include "node/core/partition/conf.h"
 
+enum { LANE_SKIPS_HISTORY = UINT8_MAX };
+
 static const char magic[] = "BKP1", magic_with_blobs[] = "BKP2";
 
 static void head_put(struct text *out, struct bytes head, const struct piece_cursor *c)
@@ -53,7 +55,8 @@ static bool head_take(struct cursor *in, uint32_t head_n, struct bytes *head, st
 
 void piece_request_put(struct text *out, const struct piece_request *r)
 {
-    const uint8_t head[] = {r->step, r->partition, r->lane};
+    const uint8_t head[] = {r->step, r->partition,
+                            r->step == PIECE_SESSIONS && r->skips_history ? LANE_SKIPS_HISTORY : r->lane};
     head_put(out, bytes_of(head, sizeof head), &r->cursor);
 }
 
@@ -74,6 +77,7 @@ bool piece_request_read(struct piece_request *out, struct bytes b)
     out->step = head.p[0];
     out->partition = head.p[1];
     out->lane = head.p[2];
+    out->skips_history = out->lane == LANE_SKIPS_HISTORY;
     return out->step < PIECE_STEPS &&
            (out->partition == PIECE_OF_NODE ||
             (out->partition < PARTITIONS_MAX && out->cursor.at.key_n <= PARTITION_KEY_MAX));

@@ -9,6 +9,7 @@
 #include "node/core/retain/state.h"
 #include "node/core/session/queue_chunk.h"
 #include "node/core/session/queue_state.h"
+#include "node/core/settings.h"
 #include "node/io/devices/registry.h"
 #include "node/kit/hlc.h"
 #include "node/rules/connectors/connector.h"
@@ -19,6 +20,7 @@
 #include <stdlib.h>
 
 enum { STEPS_MAX = 1000, IN_FLIGHT_BYTES_MAX = 16 << 20, NUMBER_N = 8 };
+enum { QUEUE_LEFT_OUT = 1 }; /* as the end of a queue, it is before every chunk */
 
 static const struct bytes nothing = {NULL, 0};
 
@@ -180,11 +182,14 @@ static bool device_add(struct scan *s, const struct store_walk *w)
 
 /* A restored session is a local one. Such a record needs a stamp for its offline time to count, and must not
  * name a connection. */
-static bool session_add(struct scan *s, struct bytes value)
+static bool session_add(struct scan *s, uint64_t number, struct bytes value)
 {
     struct record_session r;
     if (!record_session_read(&r, value))
         return false;
+    const bool has_queue = !s->skips_history || !client_id_is_history(r.client_id);
+    *s->at = (struct scan_position){
+        .session = number, .queue_end = has_queue ? 0 : QUEUE_LEFT_OUT, .table = STORE_SUBS};
     record_session_shift(&r, s->ahead_ms);
     r.stamp = s->is_partition ? r.created_ms << HLC_SHIFT : r.stamp;
     r.connection = 0;
@@ -206,10 +211,8 @@ static bool session_begin(struct scan *s)
         .reader = s->reader, .table = STORE_SESSIONS, .behind = bytes_of(number, NUMBER_N)};
     while (store_walk_next(&w)) {
         s->steps++;
-        if (w.result == OK && w.key.n == NUMBER_N && session_add(s, w.value)) {
-            *s->at = (struct scan_position){.session = be64_get(w.key.p), .table = STORE_SUBS};
+        if (w.result == OK && w.key.n == NUMBER_N && session_add(s, be64_get(w.key.p), w.value))
             return true;
-        }
         s->damaged++;
     }
     s->damaged += w.result != ERR_NOTFOUND;
@@ -348,7 +351,7 @@ static bool session_scan(struct scan *s)
     uint64_t in_flight_end = 0;
     if (s->at->table == STORE_SUBS && table_scan(s, STORE_SUBS, number, subscription_add))
         return true;
-    if (s->at->table == STORE_SUBS)
+    if (s->at->table == STORE_SUBS && s->at->queue_end != QUEUE_LEFT_OUT)
         in_flight_end = state_add(s, number);
     if (chunks_scan(s, number, in_flight_end))
         return true;

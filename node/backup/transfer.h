@@ -23,7 +23,7 @@ struct transfer_counts {
 
 static inline unsigned long long transfer_sessions(const struct transfer_counts *n)
 {
-    return n->of[DUMP_SESSION] - n->tally.backlogs;
+    return n->of[DUMP_SESSION] - n->tally.backlogs - n->tally.histories;
 }
 
 /* Is it what its type says? Adds what is in it to counts. */

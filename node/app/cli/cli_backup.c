@@ -31,7 +31,7 @@ static char partial[PATH_MAX];
 struct run {
     struct backup_writer writer;
     const char *path, *passphrase_file;
-    bool is_quiet, skips_down_nodes;
+    bool is_quiet, skips_down_nodes, skips_history;
     FILE *answer;
     struct progress progress;
     uint8_t *entry;
@@ -181,7 +181,7 @@ static bool status_read(struct run *r)
 static bool node_ask(struct run *r, const struct config *conf)
 {
     char absolute[PATH_MAX];
-    const char *words[4] = {"backup", BACKUP_STREAM_WORD};
+    const char *words[5] = {"backup", BACKUP_STREAM_WORD};
     size_t n = 2;
     if (r->passphrase_file && !realpath(r->passphrase_file, absolute))
         return fail(r, r->passphrase_file, bytes_str(strerror(errno)));
@@ -189,6 +189,8 @@ static bool node_ask(struct run *r, const struct config *conf)
         words[n++] = absolute;
     if (r->skips_down_nodes)
         words[n++] = BACKUP_SKIP_WORD;
+    if (r->skips_history)
+        words[n++] = BACKUP_NO_HISTORY_WORD;
     const enum err e = ctl_open(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, &r->answer);
     if (e != OK)
         cli_ctl_fail(conf, e);
@@ -237,12 +239,14 @@ int cli_backup(const struct config *conf, const char *const *args, size_t n)
     for (size_t i = 0; i < n; i++) {
         if (strcmp(args[i], BACKUP_SKIP_WORD) == 0)
             r.skips_down_nodes = true;
+        else if (strcmp(args[i], BACKUP_NO_HISTORY_WORD) == 0)
+            r.skips_history = true;
         else
             *(files_n++ ? &r.passphrase_file : &r.path) = args[i];
     }
     if (r.path && files_n <= 2)
         return backup_run(&r, conf);
-    fputs("Usage: covey ctl backup <file> [<passphrase file>] [" BACKUP_SKIP_WORD "]\n", stderr);
+    fputs("Usage: covey ctl backup <file> [<passphrase file>] " BACKUP_OPTIONS "\n", stderr);
     return 1;
 }
 

@@ -27,6 +27,9 @@
     KEY("backup.min_free_space", SIZE, RELOAD | AUTO, backup.min_free_bytes, "auto", MB, 1024 * TB, NULL,    \
         "a backup fails before it leaves less free space on its disk; auto is 256MB, and on the disk of the stores at least their size", \
         "Raise it when the stores may grow quickly.", "10GB"),                                               \
+    KEY("backup.with_history", BOOL, RELOAD, backup.with_history, "true", 0, 0, NULL,                        \
+        "whether the backups in backup.dir have the messages of histories",                                  \
+        "Turn it off when large histories make the backups too large.", "false"),                            \
     KEY("backup.passphrase_file", PATH, RELOAD, backup.passphrase_file, "", 0, 0, NULL,                      \
         "file with the passphrase that encrypts passwords and private keys in these backups; without it they are left out", \
         "Set it on every node if you have connectors or secret cluster settings.", "/etc/covey/passphrase")
