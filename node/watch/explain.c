@@ -179,13 +179,19 @@ static void topic_route(void *ctx, const struct route *r, const struct sublist *
     struct topic_walk *w = ctx;
     struct subscription *const *v = sublist_items(l);
     bool is_shared = route_is_shared(r);
-    uint64_t online = is_shared ? l->online : 0;
-    for (uint32_t i = 0; i < l->n && !is_shared && w->steps < STEPS_MAX; i++, w->steps++)
+    uint64_t online = is_shared ? l->online : 0, histories = 0;
+    for (uint32_t i = 0; i < l->n && !is_shared && w->steps < STEPS_MAX; i++, w->steps++) {
         online += v[i]->session->conn != NULL;
-    *(is_shared ? &w->out->members : &w->out->sessions) += l->n;
+        histories += client_id_is_history(session_id(v[i]->session));
+    }
+    *(is_shared ? &w->out->members : &w->out->sessions) += l->n - histories;
     *(is_shared ? &w->out->members_connected : &w->out->connected) += online;
-    for (uint32_t i = 0; i < l->n && w->out->listed < EXPLAIN_SUBS_MAX; i++, w->out->listed++)
+    for (uint32_t i = 0; i < l->n && w->out->listed < EXPLAIN_SUBS_MAX; i++) {
+        if (client_id_is_history(session_id(v[i]->session)))
+            continue;
         inspect_sub_put(w->subs, v[i]);
+        w->out->listed++;
+    }
 }
 
 void explain_topic(struct shard *sh, struct bytes topic, struct explain_topic *out, struct inspect_buf *subs)

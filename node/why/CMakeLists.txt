@@ -3,6 +3,7 @@ covey_module(NAME node_why SOURCES
   why_answer.c
   why_case.c
   why_findings.c
+  why_histories.c
   why_judge.c
   why_part.c
   why_rules.c

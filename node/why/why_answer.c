@@ -103,6 +103,7 @@ static void part_take(json_t *answer, json_t *events, struct reach *r, const jso
     if (json_is_object(topic) && sum)
         topic_add(sum, topic, node ? node : "");
     json_array_extend(json_object_get(answer, "subscriptions"), json_object_get(p, "subscriptions"));
+    json_array_extend(json_object_get(answer, "histories"), json_object_get(p, "histories"));
     why_rules_join(json_object_get(answer, "rules"), json_object_get(p, "rules"));
     json_array_extend(events, json_object_get(p, "events"));
     r->watched_ms = watched > r->watched_ms ? watched : r->watched_ms;
@@ -135,6 +136,7 @@ json_t *why_answer(const struct why_query *q, const json_t *parts, const json_t 
     json_put(answer, "missing", json_deep_copy(missing));
     json_put(answer, "subscriptions", json_array());
     json_put(answer, "rules", json_array());
+    json_put(answer, "histories", json_array());
     json_array_foreach ((json_t *)(uintptr_t)parts, i, part) {
         if (json_int(part, "status", 500) == 200)
             part_take(answer, events, &reach, part);

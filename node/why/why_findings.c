@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/kit/when.h"
 #include "node/why/why_i.h"
+#include "proto/topic/topic.h"
 #include "node/core/conn.h"
 
 #include <stdio.h>
@@ -185,6 +186,54 @@ static void of_topic(struct why_case *w)
                  WHY_PARAMS("at", json_str(lost, "at"), "node", json_str(lost, "node")),
                  "A message that matched no subscription was published at %s on %s.", why_at(at, lost, "at"),
                  json_str(lost, "node"));
+}
+
+/* ---- histories ------------------------------------------------------------------------------------ */
+
+/* filter: $history/FROM/FILTER. */
+static bool reader_has_topic(const char *filter, const char *topic)
+{
+    const char *from = strchr(filter, '/'), *inner = from ? strchr(from + 1, '/') : NULL;
+    return topic && inner && topic_match(bytes_str(inner + 1), bytes_str(topic));
+}
+
+static void reader_findings_add(struct why_case *w, const char *name, const json_t *reader)
+{
+    const char *filter = json_str(reader, "filter"), *obstacle = json_str(reader, "obstacle");
+    char gaps[WHY_NUMBER_N];
+    snprintf(gaps, sizeof gaps, "%lld", (long long)json_int(reader, "gaps", 0));
+    json_t *params = WHY_PARAMS("history", name, "filter", filter, "count", gaps, "reason", obstacle);
+    if (reader_has_topic(filter, w->topic))
+        w->reader = filter;
+    if (json_int(reader, "gaps", 0))
+        why_find(w, "problem", "HISTORY_GAP", json_incref(params),
+                 "The history %s has deleted messages before %s could read them. Gaps: %s.", name, filter,
+                 gaps);
+    if (obstacle)
+        why_find(w, "problem", "HISTORY_BLOCKED", params, "%s gets nothing from the history %s: %s.", filter,
+                 name, obstacle);
+    else if (json_bool(reader, "live", false))
+        why_find(w, "note", "HISTORY_LIVE", params, "%s has reached the newest message of the history %s.",
+                 filter, name);
+    else
+        why_find(w, "note", "HISTORY_BEHIND", params, "%s is still reading the past of the history %s.",
+                 filter, name);
+}
+
+void why_histories_find(struct why_case *w)
+{
+    const json_t *rows = json_object_get(w->answer, "histories");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *name = json_str(row, "name");
+        if (name && json_str(row, "filter")) {
+            reader_findings_add(w, name, row);
+        } else if (name && w->topic) {
+            why_find(w, "note", "HISTORY_RECORDS", WHY_PARAMS("history", name, "topic", w->topic),
+                     "The history %s records the messages to %s.", name, w->topic);
+            w->is_recorded = true;
+        }
+    }
 }
 
 /* ---- links between nodes -------------------------------------------------------------------------- */

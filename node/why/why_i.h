@@ -16,6 +16,8 @@ struct why_case {
     const json_t *events; /* the latest last */
     const json_t *missing;
     json_t *findings;
+    const char *reader; /* the client's subscription that reads the topic from a history; NULL: none */
+    bool is_recorded;   /* a history records the topic */
 };
 
 enum { WHY_TIME_N = 24, WHY_NUMBER_N = 24 };
@@ -58,6 +60,12 @@ struct why_rules {
     uint32_t enabled;
     bool has_problem;
 } why_rules_find(struct why_case *w);
+
+/* Returns the histories of this node that record the query's topic, and the readers of its client. */
+struct why_query;
+json_t *why_histories_part(const struct admin_env *env, const struct why_query *q);
+/* Adds the findings about those. Sets `reader` and `is_recorded`. */
+void why_histories_find(struct why_case *w);
 
 /* What else is worth knowing. */
 void why_findings(struct why_case *w);

@@ -253,7 +253,11 @@ static void of_both(struct why_case *w)
     if (any_no_local)
         why_find(w, "note", "NO_LOCAL", NULL,
                  "Its subscription has No Local: it does not get what it publishes.");
-    if (!number(c, "matching")) {
+    if (!number(c, "matching") && w->reader) {
+        why_say(w, "perhaps", "READS_HISTORY",
+                WHY_PARAMS("clientid", w->id, "topic", w->topic, "filter", w->reader),
+                "Perhaps: %s gets %s only from a history, by %s.", w->id, w->topic, w->reader);
+    } else if (!number(c, "matching")) {
         not_subscribed(w);
     } else if (!json_bool(c, "may_receive", true)) {
         const char *reason = json_str(c, "receive_why");
@@ -340,6 +344,9 @@ static void of_topic(struct why_case *w, struct why_rules rules)
     else if (!all && rules.enabled)
         why_say(w, "yes", "ONLY_RULES", WHY_PARAMS("topic", w->topic),
                 "Yes: nobody subscribes to %s, but a rule takes its messages.", w->topic);
+    else if (!all && w->is_recorded)
+        why_say(w, "yes", "ONLY_HISTORIES", WHY_PARAMS("topic", w->topic),
+                "Yes: nobody subscribes to %s, but a history records its messages.", w->topic);
     else if (!all && json_array_size(w->missing))
         why_say(w, "unknown", "NOBODY_SOME_MISSING", WHY_PARAMS("topic", w->topic),
                 "Unknown: nobody has subscribed to %s on the nodes that have answered.", w->topic);
@@ -370,6 +377,7 @@ void why_judge(json_t *answer)
         .findings = json_array(),
     };
     const struct why_rules rules = why_rules_find(&w);
+    why_histories_find(&w);
     if (id && !w.client)
         absent(&w);
     else if (id && topic)

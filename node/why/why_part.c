@@ -326,6 +326,7 @@ json_t *why_part(struct admin_env *env, const struct why_query *q)
     json_t *part = json_object();
     state_put(env, &g, part);
     json_put(part, "rules", why_rules_part(env, q->topic));
+    json_put(part, "histories", why_histories_part(env, q));
     json_put(part, "bridge_error", bridges_why_part(env->conf.bridges, q->client));
     json_put(part, "events", event_rows(env, &g));
     inspect_buf_fini(&g.events);

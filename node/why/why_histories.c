@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The histories that record a topic, and how a client's readers of histories fare. */
+#include "node/admin/env.h"
+#include "node/admin/kit/ask.h"
+#include "node/core/history/info.h"
+#include "node/why/why.h"
+#include "node/why/why_i.h"
+#include "proto/topic/topic.h"
+
+struct history_search {
+    const struct why_query *query;
+    json_t *rows;
+};
+
+static void on_history(void *ctx, const struct history_info *h)
+{
+    const struct history_search *s = ctx;
+    if (h->state != HISTORY_STATE_OPENING && h->state != HISTORY_STATE_OLD_MEMBERS &&
+        topic_match(h->topic, s->query->topic))
+        json_push(s->rows, json_pack("{so}", "name", json_of_bytes(h->name)));
+}
+
+static void on_history_reader(void *ctx, const struct history_reader_info *r)
+{
+    const struct history_search *s = ctx;
+    if (bytes_eq(r->client_id, s->query->client))
+        json_push(s->rows, json_pack("{so so so sb ss*}", "name", json_of_bytes(r->name), "filter",
+                                     json_of_bytes(r->filter), "gaps", json_of_u64(r->gaps), "live",
+                                     r->is_live, "obstacle", r->obstacle));
+}
+
+static void histories_search(struct shard *sh, void *ctx)
+{
+    const struct history_search *s = ctx;
+    if (s->query->topic.n)
+        histories_each(sh, on_history, ctx);
+    if (s->query->client.n)
+        history_readers_each(sh, on_history_reader, ctx);
+}
+
+json_t *why_histories_part(const struct admin_env *env, const struct why_query *q)
+{
+    struct history_search s = {q, json_array()};
+    for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
+        if (histories_exist(env->conf.node, i))
+            shard_ask(env->conf.io, i, histories_search, &s);
+    return s.rows;
+}
