@@ -45,6 +45,7 @@ struct call {
     bool is_not_found;   /* see call_not_found() */
     unsigned presence;   /* with is_not_found: the bits of presence.h */
     bool may_stall;      /* its reader may take any time, as the next program in a pipe does */
+    bool is_endless;     /* it goes on until its reader leaves */
     struct text out;     /* taken and emptied by whoever sends it */
     /* Adds more to out; false: that was all. NULL: there is no more. */
     bool (*produce)(struct call *c);
@@ -122,6 +123,7 @@ enum command_flags {
     COMMAND_CLIENT = 256, /* its first argument is a client id; it waits for a leader, see presence.h */
     COMMAND_COSTS =
         512, /* with a last word --dry-run it prints its cost; a terminal gets that and is asked */
+    COMMAND_MAY_PAUSE = 1024, /* its output may pause for any time */
     COMMAND_FINDS_CLIENT = COMMAND_FINDS | COMMAND_CLIENT,
     COMMAND_ROWS = COMMAND_NODES | COMMAND_JSON,
 };

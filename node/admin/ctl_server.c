@@ -10,11 +10,12 @@
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
 #include <event2/event.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { PIECES_MAX = 8, BACKLOG = 64 };
+enum { PIECES_MAX = 8, BACKLOG = 64, ENDLESS_CALLS_MAX = SERVER_CONNS_MAX / 2 };
 
 struct server {
     struct admin_env *env;
@@ -102,13 +103,20 @@ static void on_written(struct bufferevent *bev, void *arg)
         client_go_on(c);
 }
 
+/* An endless call may have nothing to write, so no failed write would end it. */
+static bool client_has_left(const struct client *c)
+{
+    struct pollfd hangup = {.fd = bufferevent_getfd(c->bev)};
+    return c->call.is_endless && poll(&hangup, 1, 0) > 0;
+}
+
 /* While the request is not there it is out of time; later it is for the next pieces. */
 static void on_timer(evutil_socket_t fd, short what, void *arg)
 {
     struct client *c = arg;
     (void)fd;
     (void)what;
-    if (c->is_answering)
+    if (c->is_answering && !client_has_left(c))
         client_go_on(c);
     else
         client_free(c);
@@ -139,10 +147,22 @@ static void answer_refuse(struct client *c, const char *why)
 
 /* ---- the request ---------------------------------------------------------------------------------- */
 
+static uint32_t endless_calls_count(struct server *s)
+{
+    uint32_t n = 0;
+    list_each (l, &s->clients)
+        n += container_of(l, struct client, link)->call.is_endless;
+    return n;
+}
+
 static void request_run(struct client *c, uint32_t words_n)
 {
     call_init(&c->call, c->server->env, c->words, words_n);
     c->is_running = true;
+    if (c->call.is_endless && endless_calls_count(c->server) > ENDLESS_CALLS_MAX) {
+        answer_refuse(c, "Too many commands with --follow are running on this node.");
+        return;
+    }
     answer_begin(c, c->call.status);
     c->is_last = !c->call.produce;
     client_send(c, &c->call.out);

@@ -42,6 +42,7 @@
     X(limits)            \
     X(tenants)           \
     X(topics)            \
+    X(history)           \
     X(timeline)          \
     X(damage)            \
     X(user_sources)      \

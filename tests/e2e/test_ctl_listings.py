@@ -16,7 +16,8 @@ from harness import until
 from wire import SESSION_EXPIRY
 
 WAIT = 20
-ARGUMENTS = {"<clientid>": "Pump-2", "<topic>": "t/0", "<id>": "r", "<key>": "mqtt", "<subscription>": "$share/g/jobs", "list": "list"}
+ARGUMENTS = {"<clientid>": "Pump-2", "<topic>": "t/0", "<id>": "r", "<key>": "mqtt", "<subscription>": "$share/g/jobs", "list": "list",
+             "<name>": "h", "<filter>": "h/#"}
 # Each has a --json of its own, or is about this node's view of the others.
 OWN_FORMS = {"cluster status", "cluster pending", "dead_letters show", "plugins list", "plugins show"}
 NEED_TENANTS = {"tenants show"}     # test_tenants_apart.py reads its JSON
@@ -66,6 +67,7 @@ class Listings(ApiClusterCase):
         for i, client_id in enumerate(["pump-10", "Pump-2", "valve\x1b[2J"]):
             self.connected(nodes[i], client_id).subscribe([f"t/{k}" for k in range(i + 1)])
         self.assertEqual(first.cli("ctl", "rules", "create", "r", 'SELECT * FROM "t/#"').returncode, 0)
+        self.assertEqual(first.ask("history", "create", "h", "h/#"), "ok\n")
         for words in listings(first):
             with self.subTest(words):
                 self.rows(first, words)
@@ -141,6 +143,7 @@ class Listings(ApiClusterCase):
         client.disconnect()
         self.assertEqual(len({row["topic"] for row in self.rows(node, "subscriptions list")}), 5100)
         self.connected(node, "Pump-2").subscribe("t/0")
+        self.assertEqual(node.ask("history", "create", "h", "h/#"), "ok\n")
         for words in set(listings(node)) - {"subscriptions list", "topics list", "routes list", "cluster metrics", "rules show r"}:
             with self.subTest(words):
                 self.rows(node, words)

@@ -8,7 +8,7 @@ import wire
 from backends import write
 from checks import Finding
 from client import Plan, Wire
-from driver import GROUPS, Operator
+from driver import GROUPS, Call, Operator
 from fleet import AREAS, TRAFFIC, Device
 from ledger import Ledger
 from plan import step
@@ -145,6 +145,32 @@ async def dropped_group(op: Operator, _dice: Random) -> None:
     if not await op.eventually(missing):
         await op.do(f"shared_groups purge {MAIL}")
     await op.change("settings", ("config set shared_groups", GROUPS))
+
+
+# ------------------------------------------------------------ histories
+
+@step(needs_all_nodes=True)
+async def histories(op: Operator, dice: Random) -> None:
+    """One history records the fleet's traffic. The other keeps its messages through changes, and through an undo."""
+    topic = f"{AREAS[0]}/noted"
+    sent: list[str] = []
+
+    async def missing() -> list[Finding]:
+        answers = [await op.site.call(node, f"history read {topic}") for node in op.members()]
+        return [Finding(4, f"the history lacks some of {sent}: {answer.text}") for answer in answers if not all(text in answer.text for text in sent)]
+    await op.change("settings", f"history create traffic {TRAFFIC}# --qos {dice.randrange(3)}", ("POST /histories", {"name": "noted", "topic": topic}))
+    changes: list[Call] = ["history set traffic --max-bytes 1MB", ("PUT /histories/noted", {"max_age": "1h", "readers": ["greta"]}),
+                           "config unset histories.noted", "config undo histories.noted"]
+    for number, change in enumerate(changes):
+        sent.append(f"note-{number}")
+        await op.do("POST /publish", message(topic, payload=sent[-1]))
+        await op.change("settings", change)
+    await op.eventually(missing)
+    await op.shows(f"/history/messages?topic={TRAFFIC}%23&limit=1", TRAFFIC)
+    await op.refuse("history create noted other", "history set noted --max-age soon", ("PUT /histories/noted", {"topic": "other"}), "history delete none")
+    await op.check()
+    await op.change("settings", "history delete traffic", "DELETE /histories/noted")
+    await op.shows("/histories", "topic", False)
 
 
 # ------------------------------------------------------------ backups

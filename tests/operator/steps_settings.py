@@ -48,6 +48,7 @@ async def reloaded_keys(op: Operator, dice: Random) -> None:
     for changes in (most, keys.further_values(op.site)):
         await reload_with(op, changes)
         await op.check()
+    await op.shows("/histories/filed", "recording")
     for changes in keys.token_keys(op.site):
         await reload_with(op, changes)
     op.site.configure({})
@@ -56,6 +57,7 @@ async def reloaded_keys(op: Operator, dice: Random) -> None:
     await op.do(f"POST /nodes/{second.name}/configs/reload")
     for node in others:
         await op.do("conf reload", node=node)
+    await op.do("history delete filed")
     await op.do("pem_cache clean")
 
 

@@ -43,7 +43,7 @@ json_t *job_row(const struct node *node, const struct job_info *job)
     return with_failures(queued_row(&queued), job, queued.created_ms);
 }
 
-static json_t *job_properties(const struct message_in *m, struct bytes props)
+json_t *job_properties(const struct message_in *m, struct bytes props)
 {
     json_t *o = json_object(), *pairs = json_array();
     struct props it;
@@ -82,13 +82,16 @@ json_t *job_whole(const struct node *node, const struct job_info *job, uint64_t 
 
 API_SHAPE(user_property_shape, "user_property", API_HAS("key", STRING, "Its name, which may repeat"),
           API_HAS("value", STRING, "Its value"));
-API_SHAPE(job_properties_shape, "job_properties",
-          API_MAY("payload_format_indicator", INT, "1: the payload is UTF-8"),
-          API_MAY("message_expiry_interval", INT, "Seconds after `at`; a dead letter does not expire"),
-          API_MAY("content_type", STRING, "Content Type"),
-          API_MAY("response_topic", STRING, "Response Topic"),
-          API_MAY("correlation_data", STRING, "Correlation Data, in base64"),
-          API_HAS_OF("user_properties", ARRAY, user_property_shape, "In their order"));
+static const struct api_field job_property_fields[] = {
+    API_MAY("payload_format_indicator", INT, "1: the payload is UTF-8"),
+    API_MAY("message_expiry_interval", INT, "Seconds after `at`; a dead letter does not expire"),
+    API_MAY("content_type", STRING, "Content Type"),
+    API_MAY("response_topic", STRING, "Response Topic"),
+    API_MAY("correlation_data", STRING, "Correlation Data, in base64"),
+    API_HAS_OF("user_properties", ARRAY, user_property_shape, "In their order"),
+    {0},
+};
+const struct api_shape job_properties_shape = {"job_properties", job_property_fields, API_CLOSED, API_ANY};
 static const struct api_field job_fields[] = {
     API_HAS("id", INT, "Its number in the backlog"),
     API_HAS("topic", STRING, "Its topic"),

@@ -127,13 +127,17 @@ static void value_undo(struct api_call *c)
 
 /* ---- the table ---- */
 
-API_SHAPE(status_shape, "cluster_setting", API_HAS("key", STRING, "As mqtt.max_packet_size"),
-          API_HAS("node", STRING, "The node"),
-          API_MAY("value", STRING, "The stored value; (hidden) for a secret or a section"),
-          API_HAS_WORD("status", SETTING_STATUSES,
-                       "overridden: the node's file or environment sets the key. unused: it does not apply"),
-          API_MAY("reason", STRING,
-                  "Where the key is overridden, why the value is not used, or why Covey has set it"));
+static const struct api_field status_fields[] = {
+    API_HAS("key", STRING, "As mqtt.max_packet_size"),
+    API_HAS("node", STRING, "The node"),
+    API_MAY("value", STRING, "The stored value; (hidden) for a secret or a section"),
+    API_HAS_WORD("status", SETTING_STATUSES,
+                 "overridden: the node's file or environment sets the key. unused: it does not apply"),
+    API_MAY("reason", STRING,
+            "Where the key is overridden, why the value is not used, or why Covey has set it"),
+    {0},
+};
+const struct api_shape setting_status_shape = {"cluster_setting", status_fields, API_CLOSED, API_ANY};
 API_SHAPE(
     cost_shape, "cluster_setting_cost",
     API_HAS_WORD("kind", COST_KIND_WORDS,
@@ -142,7 +146,8 @@ API_SHAPE(
     API_HAS("name", STRING, "Of the listener, the bridge or the group; for clients_limited, of the key"),
     API_HAS("count", INT, "The sum over all nodes; never 0"), API_HAS("text", STRING, "The same in words"));
 static const struct api_field outcome_fields[] = {
-    API_HAS_OF("not_in_force", ARRAY, status_shape, "The running nodes that do not follow the change"),
+    API_HAS_OF("not_in_force", ARRAY, setting_status_shape,
+               "The running nodes that do not follow the change"),
     API_MAY("warning", STRING, "Why the server of a login method or user source has failed its trial"),
     API_MAY("dry_run", BOOL, "true: nothing has changed, and the following fields are there"),
     API_MAY("is_set", BOOL, "Whether the cluster would have this setting"),
@@ -192,7 +197,7 @@ const struct api_route api_routes_settings[] = {
      .role = API_VIEWER,
      .run = statuses_list,
      .answer = API_LIST,
-     .shape = &status_shape,
+     .shape = &setting_status_shape,
      .tag = "Configuration",
      .summary = "The cluster settings, and their status on each node"},
     {.method = API_PUT,

@@ -9,8 +9,8 @@
 
 struct call;
 
-/* The shape of the answer to a change of a setting. */
-extern const struct api_shape setting_outcome_shape;
+/* The shape of the answer to a change of a setting, and that of each row of its `not_in_force`. */
+extern const struct api_shape setting_outcome_shape, setting_status_shape;
 
 /* Answers the call, now or later. Takes the state (setting_table.h). */
 void setting_change(struct api_call *c, const char *key, json_t *state);

@@ -176,6 +176,13 @@ static enum err warned_send(const struct config *conf, const char *const *words,
     return e;
 }
 
+/* -1: no limit. */
+static int silence_max_ms(const char *const *words, size_t n)
+{
+    const struct command *m = command_find(words, (uint32_t)n);
+    return m && m->flags & COMMAND_MAY_PAUSE ? -1 : CTL_SILENCE_MAX_MS;
+}
+
 /* Returns the switch that a terminal is advised to turn on if the command adds something unused, or SWITCHES.
  * A switch has no effect while the configuration sets its key to false. */
 static enum device_switch switch_to_advise(const struct config *conf, const char *const *words, size_t n)
@@ -217,7 +224,7 @@ static enum err command_send(const struct config *conf, const char *const *words
         return warned_send(conf, words, n, warning, status);
     if (advised != SWITCHES)
         return advised_send(conf, words, n, advised, status);
-    return ctl_call(conf->node.ctl_socket, words, n, CTL_SILENCE_MAX_MS, terminal_answers(), status);
+    return ctl_call(conf->node.ctl_socket, words, n, silence_max_ms(words, n), terminal_answers(), status);
 }
 
 static int words_run(const struct config *conf, const char *const *words, size_t n)

@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `covey ctl history`. */
+#include "node/admin/command/api_request.h"
+#include "node/admin/settings/setting_change.h"
+#include "node/core/history/from.h"
+#include "proto/base/mem.h"
+#include "proto/base/units.h"
+#include "proto/topic/utf8.h"
+
+#include <stdlib.h>
+
+enum { READ_PAGE_MESSAGES = 1000, READ_POLL_MS = 1, FOLLOW_PAUSE_MS = 100 };
+
+/* ---- options ---- */
+
+struct history_option {
+    const char *word, *field;
+    json_t *(*value_of)(const char *text); /* NULL: the option takes no value */
+};
+
+/* A text that is no number stays a string, and is refused later. */
+static json_t *number_of(const char *text)
+{
+    uint64_t n;
+    return units_parse_uint(text, &n) && n <= INT64_MAX ? json_of_u64(n) : json_of_str(text);
+}
+
+static json_t *usernames_of(const char *text)
+{
+    json_t *names = json_array();
+    while (*(text += strspn(text, ", "))) {
+        size_t n = strcspn(text, ",");
+        while (text[n - 1] == ' ')
+            n--;
+        json_push(names, json_of_bytes(bytes_of(text, n)));
+        text += n;
+    }
+    return names;
+}
+
+/* Reads the option at c->args[*at], with its value behind "=" or in the next word. */
+static void option_take(struct call *c, const struct history_option *o, uint32_t *at, json_t *fields)
+{
+    const char *word = c->args[(*at)++];
+    const struct bytes name = bytes_of(word, strcspn(word, "="));
+    while (o->word && !bytes_eq(name, bytes_str(o->word)))
+        o++;
+    if (!o->word || (!o->value_of && word[name.n]))
+        call_failf(c, "Usage: history %s %s", c->command->verb, c->command->args);
+    else if (!o->value_of)
+        json_put(fields, o->field, json_true());
+    else if (word[name.n] || *at < c->args_n)
+        json_put(fields, o->field, o->value_of(word[name.n] ? word + name.n + 1 : c->args[(*at)++]));
+    else
+        call_failf(c, "%s needs a value.", o->word);
+}
+
+/* Returns the fields of the options from c->args[at] on. NULL: the call has failed. */
+static json_t *options_parse(struct call *c, const struct history_option *options, uint32_t at)
+{
+    json_t *fields = json_object();
+    for (uint32_t i = 0; i < c->args_n && !c->status; i++)
+        if (!utf8_is_valid(bytes_str(c->args[i])))
+            call_fail(c, "The arguments must be UTF-8.");
+    while (at < c->args_n && !c->status)
+        option_take(c, options, &at, fields);
+    if (!c->status)
+        return fields;
+    json_decref(fields);
+    return NULL;
+}
+
+static bool flag_take(json_t *fields, const char *name)
+{
+    return json_object_del(fields, name) == 0;
+}
+
+/* ---- histories ---- */
+
+static json_t *definition_parse(struct call *c, uint32_t at)
+{
+    static const struct history_option options[] = {
+        {"--max-age", "max_age", number_of},  {"--max-bytes", "max_bytes", number_of},
+        {"--qos", "qos", number_of},          {"--readers", "readers", usernames_of},
+        {"--any-reader", "any_reader", NULL}, {0}};
+    json_t *body = options_parse(c, options, at);
+    if (body && flag_take(body, "any_reader") && !json_object_get(body, "readers"))
+        json_put(body, "readers", json_null());
+    return body;
+}
+
+static void ctl_history_create(struct call *c)
+{
+    json_t *body = definition_parse(c, 2);
+    if (!body)
+        return;
+    json_put(body, "name", json_of_str(c->args[0]));
+    json_put(body, "topic", json_of_str(c->args[1]));
+    api_request_named(c, API_POST, "/histories", body, setting_outcome_put);
+}
+
+static void ctl_history_set(struct call *c)
+{
+    json_t *body = definition_parse(c, 1);
+    if (body)
+        api_request_named(c, API_PUT, "/histories/{}", body, setting_outcome_put);
+}
+
+static void ctl_history_get(struct call *c)
+{
+    api_request_named(c, API_GET, c->args_n ? "/histories/{}" : "/histories", NULL, NULL);
+}
+
+static void ctl_history_delete(struct call *c)
+{
+    api_request_named(c, API_DELETE, "/histories/{}", NULL, NULL);
+}
+
+/* ---- messages ---- */
+
+struct ctl_read {
+    json_t *query; /* of the next page */
+    int64_t left;  /* of --limit */
+    bool is_json, is_over;
+    bool has_gap;      /* before the next message */
+    uint32_t pause_ms; /* before the next page */
+};
+
+static void read_message_put(struct text *out, const struct ctl_read *r, json_t *m)
+{
+    if (r->is_json) {
+        if (r->has_gap)
+            json_put(m, "gap", json_true());
+        json_line_put(out, json_incref(m));
+        return;
+    }
+    if (r->has_gap)
+        text_add(out, "Gap: the history has deleted messages before this one.\n");
+    text_printf(out, "%s ", json_str(m, "time"));
+    text_escaped(out, json_bytes(m, "topic"), " ");
+    text_add(out, strcmp(json_str(m, "payload_encoding"), "plain") == 0 ? " " : " base64:");
+    text_shown(out, json_bytes(m, "payload"));
+    text_add(out, "\n");
+}
+
+static void read_page_put(struct call *c, const struct api_call *result)
+{
+    struct ctl_read *r = c->state;
+    const json_t *rows = json_object_get(result->answer, "data"),
+                 *meta = json_object_get(result->answer, "meta");
+    const bool has_next = json_bool(meta, "hasnext", false);
+    r->has_gap |= json_bool(meta, "gap", false);
+    for (size_t i = 0; i < json_array_size(rows); i++, r->left--) {
+        read_message_put(&c->out, r, json_array_get(rows, i));
+        r->has_gap = false;
+    }
+    json_put(r->query, "from", json_incref(json_object_get(meta, "next")));
+    r->is_over = r->left <= 0 || (!has_next && !c->is_endless);
+    r->pause_ms = has_next ? 0 : FOLLOW_PAUSE_MS;
+}
+
+/* --follow waits for a leader, however long that takes. */
+static void read_refusal_put(struct call *c, const struct api_call *result)
+{
+    struct ctl_read *r = c->state;
+    r->pause_ms = FOLLOW_PAUSE_MS;
+    r->is_over = !c->is_endless || result->status != 503;
+    if (r->is_over)
+        api_refusal_put(c, result, NULL);
+}
+
+/* A page goes to the socket before the next one is asked for, so a slow pipe holds one page. */
+static bool read_produce(struct call *c)
+{
+    struct ctl_read *r = c->state;
+    if (r->is_over || c->out.n)
+        return !r->is_over;
+    c->wait_ms = r->pause_ms ? r->pause_ms : READ_POLL_MS;
+    if (r->pause_ms || c->api) {
+        r->pause_ms = 0;
+        return true;
+    }
+    json_put(r->query, "limit", json_integer(r->left < READ_PAGE_MESSAGES ? r->left : READ_PAGE_MESSAGES));
+    API_REQUEST(c, API_GET, "/history/messages", .query = json_incref(r->query), .put = read_page_put,
+                .refusal_put = read_refusal_put);
+    c->produce = read_produce; /* the request has set its own */
+    return true;
+}
+
+static void ctl_read_free(void *state)
+{
+    json_decref(((struct ctl_read *)state)->query);
+    free(state);
+}
+
+/* An age becomes a time, so that the end does not move from page to page. */
+static json_t *until_of(const char *text)
+{
+    struct history_from until;
+    const uint64_t now_ms = wall_ms();
+    const bool is_age = !history_from_parse(bytes_str(text), &until) && until.kind == HISTORY_FROM_AGE;
+    return is_age && until.value < now_ms ? json_of_time(now_ms - until.value) : json_of_str(text);
+}
+
+static void ctl_history_read(struct call *c)
+{
+    static const struct history_option options[] = {{"--from", "from", json_of_str},
+                                                    {"--until", "until", until_of},
+                                                    {"--every", "every", json_of_str},
+                                                    {"--limit", "limit", number_of},
+                                                    {"--json", "json", NULL},
+                                                    {"--follow", "follow", NULL},
+                                                    {0}};
+    json_t *query = options_parse(c, options, 1);
+    if (!query)
+        return;
+    const struct ctl_read r = {.query = query,
+                               .is_json = flag_take(query, "json"),
+                               .left =
+                                   json_object_get(query, "limit") ? json_int(query, "limit", 0) : INT64_MAX};
+    json_put(query, "topic", json_of_str(c->args[0]));
+    c->state = mem_dup(&r, sizeof r);
+    c->state_free = ctl_read_free;
+    c->may_stall = true;
+    c->is_endless = flag_take(query, "follow");
+    if (!r.left)
+        call_fail(c, "--limit takes a number above 0.");
+    else if (c->is_endless && (json_str(query, "until") || json_str(query, "every")))
+        call_fail(c, "--follow does not go with --until or --every.");
+    else
+        c->produce = read_produce;
+}
+
+#define DEFINITION_OPTIONS "[--max-age <duration>] [--max-bytes <size>] [--qos 0|1|2] [--readers <user,...>]"
+
+const struct command commands_history[] = {
+    {"history", "list", "", "List the histories, with their sizes and readers", 0, 0, COMMAND_LOOKS,
+     ctl_history_get},
+    {"history", "show", "<name>", "Show one history, with its limits", 1, 1, COMMAND_LOOKS, ctl_history_get},
+    {"history", "create", "<name> <filter> " DEFINITION_OPTIONS,
+     "Record the messages of a topic filter, by default for 7d and up to 1GB", 2, 10,
+     COMMAND_CHANGES | COMMAND_REPLICATES, ctl_history_create},
+    {"history", "set", "<name> " DEFINITION_OPTIONS " [--any-reader]",
+     "Change a history; a lower limit deletes its oldest messages", 2, 10,
+     COMMAND_CHANGES | COMMAND_REPLICATES, ctl_history_set},
+    {"history", "delete", "<name>", "Delete a history with its messages", 1, 1,
+     COMMAND_CHANGES | COMMAND_REPLICATES, ctl_history_delete},
+    {"history", "read",
+     "<filter> [--from <when>] [--until <when>] [--every <duration>] [--limit <n>] [--json] [--follow]",
+     "Show recorded messages; <when> is a duration such as 2h, an RFC 3339 time, or @POSITION", 1, 11,
+     COMMAND_MAY_PAUSE, ctl_history_read},
+    {0},
+};

@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The module of histories, with their metrics and alarms. */
+#include "node/admin/module.h"
+
+#include "node/admin/command.h"
+#include "node/admin/command/listings.h"
+#include "node/admin/history/rows.h"
+#include "node/admin/kit/route.h"
+#include "node/admin/metrics/exposition.h"
+#include "node/core/history/info.h"
+#include "proto/base/check.h"
+
+extern const struct api_route api_routes_histories[], api_routes_history_messages[];
+extern const struct command commands_history[];
+extern const struct admin_module history_module;
+
+/* ---- metrics ---- */
+
+static void history_metrics_put(struct text *out, struct admin_env *env)
+{
+    static const char *const fields[] = {"messages", "bytes", "max_bytes", "oldest_age"};
+    static const struct exposition_column columns[] = {
+        {"covey_history_messages", NULL, "Messages that a history keeps."},
+        {"covey_history_bytes", NULL, "Bytes of the messages that a history keeps."},
+        {"covey_history_max_bytes", NULL, "Size above which a history deletes its oldest messages."},
+        {"covey_history_oldest_age_seconds", NULL, "Age of the oldest message of a history."},
+    };
+    static const struct exposition_column readers_column = {"covey_history_readers", NULL,
+                                                            "MQTT readers of a history on this node."};
+    struct exposition_table kept = {.label = "history", .columns = columns, .columns_n = array_len(columns)};
+    struct exposition_table readers = {.label = "history", .columns = &readers_column, .columns_n = 1};
+    json_t *rows = history_rows_local(env), *row;
+    const char *name;
+    json_object_foreach (rows, name, row) {
+        uint64_t *values = json_object_get(row, "messages") ? exposition_row_add(&kept, name) : NULL;
+        for (size_t i = 0; values && i < array_len(fields); i++)
+            values[i] = (uint64_t)json_int(row, fields[i], 0);
+        *exposition_row_add(&readers, name) = (uint64_t)json_int(row, "active_readers", 0);
+    }
+    exposition_table_put(out, &kept);
+    exposition_table_put(out, &readers);
+    json_decref(rows);
+}
+
+/* ---- alarms ---- */
+
+enum { ALARM_HISTORY_TRIMMED, ALARM_HISTORY_DEFINITION, ALARM_HISTORY_UNAVAILABLE };
+static const struct alarm_help history_alarms[] = {
+    [ALARM_HISTORY_TRIMMED] =
+        {
+            "Histories",
+            "history_trimmed/NAME",
+            LEVEL_WARNING,
+            "The store is nearly full, so a history has deleted its oldest messages early to leave space for "
+            "sessions.",
+            "Free space on the disk, or lower the limit with `covey ctl history set NAME --max-bytes SIZE`.",
+        },
+    [ALARM_HISTORY_DEFINITION] =
+        {
+            "Histories",
+            "history_definition/NAME",
+            LEVEL_WARNING,
+            "The definition of a history is missing, or has another topic. The history goes on recording its "
+            "first topic.",
+            "`covey ctl history show NAME` names that topic. Define the history with it again, or run `covey "
+            "ctl history delete NAME`.",
+        },
+    [ALARM_HISTORY_UNAVAILABLE] =
+        {
+            "Histories",
+            "history_unavailable/NAME",
+            LEVEL_WARNING,
+            "A history records nothing, because a member of the cluster runs a release without histories.",
+            "Find that node with `covey ctl nodes`, and upgrade it.",
+        },
+    {0},
+};
+
+static void state_alarm_check(struct alarms *a, uint64_t wall_ms, const char *name, int64_t state)
+{
+    if (state == HISTORY_STATE_UNDEFINED)
+        alarm_on(a, wall_ms, &history_alarms[ALARM_HISTORY_DEFINITION], name,
+                 "The history has no definition, so nobody can read it");
+    else if (state == HISTORY_STATE_TOPIC_DIFFERS)
+        alarm_on(a, wall_ms, &history_alarms[ALARM_HISTORY_DEFINITION], name,
+                 "The definition has another topic than the history records");
+    else if (state == HISTORY_STATE_OLD_MEMBERS)
+        alarm_on(a, wall_ms, &history_alarms[ALARM_HISTORY_UNAVAILABLE], name,
+                 "The history records nothing until all nodes are upgraded");
+}
+
+/* The module's state is the rows of the last tick. A history's state counts when two ticks have seen it,
+ * because every deletion removes the definition first. */
+static void history_alarms_check(struct admin_env *env, uint64_t wall_ms)
+{
+    json_t *before = module_state(env, &history_module), *rows = history_rows_local(env), *row;
+    const char *name;
+    json_object_foreach (rows, name, row) {
+        if (json_bool(row, "trimmed", false))
+            alarm_on(&env->alarms, wall_ms, &history_alarms[ALARM_HISTORY_TRIMMED], name,
+                     "The history deletes messages early, because the store is nearly full");
+        if (json_equal(json_object_get(row, "state"),
+                       json_object_get(json_object_get(before, name), "state")))
+            state_alarm_check(&env->alarms, wall_ms, name, json_int(row, "state", 0));
+    }
+    json_decref(before);
+    module_state_set(env, &history_module, rows);
+}
+
+static void history_module_free(struct admin_env *env)
+{
+    json_decref(module_state(env, &history_module));
+}
+
+/* ---- the command line ---- */
+
+#define HISTORY_COLUMNS "name topic status messages bytes oldest_age active_readers"
+
+static const struct ctl_listing history_listings[] = {
+    {CTL_PAGES("history", "list", "/histories", HISTORY_COLUMNS), .flags = LISTING_ALWAYS},
+    {CTL_PAGES("history", "show", "/histories", HISTORY_COLUMNS),
+     .fields = HISTORY_COLUMNS " max_age max_bytes qos readers last_position origin node", .argument = "name",
+     .flags = LISTING_ALWAYS | LISTING_WITH_ARGUMENT | LISTING_OF_ONE},
+    {0},
+};
+
+static void history_name_filter(json_t *query, const char *const *words, size_t n)
+{
+    (void)n;
+    ctl_parameter_add(query, "name", words[2]);
+}
+
+static const struct ctl_question history_questions[] = {
+    {.group = "history",
+     .verb = "delete",
+     .words_min = 3,
+     .path = "/histories",
+     .field = "topic",
+     .filter_add = history_name_filter,
+     .effect = "This deletes the history with its messages.",
+     .counted = "Recorded messages",
+     .count_fields = {"messages"}},
+    {0},
+};
+
+const struct admin_module history_module = {
+    .routes = {api_routes_histories, api_routes_history_messages},
+    .commands = {commands_history},
+    .help_groups = {[HELP_MESSAGES] = "history"},
+    .listings = history_listings,
+    .questions = history_questions,
+    .alarms = {history_alarms},
+    .tick = history_alarms_check,
+    .metrics_put = history_metrics_put,
+    .free = history_module_free,
+};

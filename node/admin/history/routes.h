@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_ADMIN_HISTORY_ROUTES_H
+#define COVEY_ADMIN_HISTORY_ROUTES_H
+
+/* The parts of the routes that are in other files than their tables. */
+
+#include "node/admin/api_call.h"
+
+/* Each changes the cluster setting histories.NAME, and answers when the history has followed. */
+void history_route_create(struct api_call *c);
+void history_route_set(struct api_call *c);
+void history_route_delete(struct api_call *c);
+
+/* Returns false and fails the call unless `topic` of its query is a filter. */
+bool history_route_filter_check(struct api_call *c);
+
+#endif
