@@ -19,6 +19,7 @@ import { settings } from "./settings.js";
 import { sso } from "./sso.js";
 import { tabs } from "./tabs.js";
 import { tenants } from "./tenants.js";
+import { history } from "./history.js";
 import { topic } from "./topic.js";
 import { watchPages } from "./watch.js";
 
@@ -66,7 +67,7 @@ if (isBuilt) {
   try {
     const context = { browser, serve };
     // The flow checks more with the broker. With the mock server it shows only that the mock is true to it.
-    for (const part of isMock ? [...(isLong ? [flow] : []), edges, watchPages, tabs, logins, rules, ruleEditor, devices, builtIn, settings, looks] : [flow, rules, ruleEditor, devices, newcomer, operate, topic, settings, backups, administer, tenants, sso]) {
+    for (const part of isMock ? [...(isLong ? [flow] : []), edges, watchPages, tabs, logins, rules, ruleEditor, devices, builtIn, settings, looks] : [flow, rules, ruleEditor, devices, newcomer, operate, topic, history, settings, backups, administer, tenants, sso]) {
       const mock = isMock ? await serve({ wsPort: Number(env.BROKER_WS_PORT) }) : undefined;
       context.url = mock?.url ?? env.BROKER_URL;
       context.state = mock?.state;

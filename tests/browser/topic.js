@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { PASSWORD, check, env, go, logIn, open, release, same, until } from "./browser.js";
 import { task } from "./operate.js";
 
-async function call(page, method, path, body) {
+export async function call(page, method, path, body) {
   const token = await page.evaluate(() => JSON.parse(sessionStorage.getItem("covey.session")).token);
   const headers = { Authorization: `Bearer ${token}`, "Content-Type": "application/json" };
   const answer = await fetch(new URL(`api/v5/${path}`, page.url()), { method, headers, body: body && JSON.stringify(body) });
@@ -17,22 +17,21 @@ export function topic({ browser, url }) {
     ["topic_values_of_another_node", task(browser, env.PAIR_URL, async ({ page, click, done, connect, pictures }) => {
       const device = await connect("oven", { port: Number(env.PAIR_PORT) });
       const send = (payload) => device.publishAsync("oven", payload, { qos: 1 });
-      const payload = page.getByTestId("payload"), rows = page.getByTestId("history").locator("tbody tr");
+      const payload = page.getByTestId("payload"), rows = page.getByTestId("messages").locator("tbody tr");
       const chart = (label) => page.locator(`[data-test='value-chart'][aria-label='${label}']`).waitFor();
       await device.publishAsync("oven", "cold", { qos: 1, retain: true });
       await click(page.getByTestId("nav-topics"));
       await click(page.getByRole("link", { name: "oven", exact: true }));
       await payload.getByText("cold").waitFor();
       done(2);
-      await page.getByTestId("history").waitFor();
+      await page.getByTestId("messages").waitFor();
       await page.waitForResponse((r) => r.url().includes("topic_messages") && r.ok() && !r.headers()["covey-missing"]); // both nodes record
 
       for (const t of [-1.5, 20, 21.25]) await send(`{"id":12345678901234567890,"air":{"t":${t}},"note":"<b>hot</b>"}`);
       await payload.getByText("21.25").waitFor();
       same(await payload.innerText(), '{\n  "id": 12345678901234567890,\n  "air": {\n    "t": 21.25\n  },\n  "note": "<b>hot</b>"\n}');
       await page.getByTestId("message-facts").getByRole("link", { name: "oven" }).waitFor();
-      await page.getByTestId("chart-field").click();
-      await page.getByRole("option", { name: "payload.air.t" }).click();
+      await page.getByTestId("field-payload.air.t").click();
       await chart("payload.air.t: -1.5, 20, 21.25");
       await pictures("topic");
       await rows.nth(2).click();
@@ -50,8 +49,7 @@ export function topic({ browser, url }) {
       await page.locator("#publish-payload").fill("7");
       await page.getByTestId("publish").click();
       await until(async () => (await rows.first().locator(".value").innerText()) === "7", "the page has published");
-      await page.getByTestId("chart-field").click();
-      await page.getByRole("option", { name: "payload", exact: true }).click();
+      await page.getByTestId("field-payload").click();
       await chart("payload: 7");
       await page.getByTestId("delete").click();
       await page.locator(".el-message-box").getByRole("button", { name: "Delete" }).click();
@@ -65,7 +63,7 @@ export function topic({ browser, url }) {
       await logIn(viewer, "guard", PASSWORD);
       await viewer.getByRole("link", { name: "door/1" }).click();
       await viewer.getByTestId("payload").getByText("shut").waitFor();
-      for (const id of ["publish", "delete", "history"]) same(await viewer.getByTestId(id).count(), 0, id);
+      for (const id of ["publish", "delete", "record", "messages"]) same(await viewer.getByTestId(id).count(), 0, id);
       same(viewer.problems.join("\n"), "", "the browser complains");
       await release(viewer);
     })],

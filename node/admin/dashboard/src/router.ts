@@ -33,6 +33,7 @@ export const router = createRouter({
     { path: "/topics", name: "topics", component: lazy(() => import("./pages/Topics.vue")), ...title("topics") },
     { path: "/topics/:name", name: "topic", component: lazy(() => import("./pages/TopicDetail.vue")), ...title("topics") },
     { path: "/retained", name: "retained", component: lazy(() => import("./pages/Retained.vue")), ...title("retained") },
+    { path: "/histories", name: "histories", component: lazy(() => import("./pages/Histories.vue")), ...title("histories") },
     { path: "/groups", name: "groups", component: lazy(() => import("./pages/SharedGroups.vue")), ...title("groups") },
     { path: "/groups/:name", name: "group", component: lazy(() => import("./pages/GroupDetail.vue")), ...title("groups") },
     { path: "/delayed", name: "delayed", component: lazy(() => import("./pages/Delayed.vue")), ...title("delayed") },

@@ -2,6 +2,7 @@
 // What the mock server knows, and its calls: [method, path, what answers (state, parts, query, body, token), open to all].
 import { randomBytes } from "node:crypto";
 import { backupRoutes } from "./mock_backups.js";
+import { historyRoutes } from "./mock_histories.js";
 import { clusterRoutes, clusterWorld, nodeFigures } from "./mock_cluster.js";
 import { deviceRoutes, devicesNew } from "./mock_devices.js";
 import { ruleRoutes, ruleWorld } from "./mock_rules.js";
@@ -332,6 +333,7 @@ const configs = () => [
 
 export const routes = [
   ...ruleRoutes({ at, one, found, page }),
+  ...historyRoutes({ at }),
   ...backupRoutes({ at, ago, nodes: NODES }),
   ...clusterRoutes({ at, one, page, nodes: NODES }),
   ...deviceRoutes({ at, one, found, page }),

@@ -7,12 +7,14 @@ import { chartAxis, chartColor, usePlot, PLOT_HEIGHT } from "../lib/plot";
 import { clock, day, short, time } from "../lib/format";
 
 const props = defineProps<{ label: string; points: [number, number][] }>(); // seconds since 1970, and the value
+const emit = defineEmits<{ pick: [index: number] }>();
 const frame = ref<HTMLElement>();
 const pointed = ref("");
 const SPAN_S_MIN = 10;
 const DOTS_MAX = 60;
 const DAY_S = 86400;
 const data = (): uPlot.AlignedData => [props.points.map(([at]) => at), props.points.map(([, value]) => value)];
+const timeOf = (at: Date, step: number): string => (step >= DAY_S || at.toTimeString().startsWith("00:00:00") ? day(at) : clock(at).slice(0, step < 60 ? 8 : 5));
 const tickOf = (n: number, step: number) => (step >= 1000 ? short(n) : String(Number(n.toPrecision(12))));
 
 function options(width: number): uPlot.Options {
@@ -33,7 +35,7 @@ function options(width: number): uPlot.Options {
       return [Math.min(props.points[0]?.[0] ?? 0, last - SPAN_S_MIN), last];
     } } },
     axes: [
-      { ...axis, size: 22, space: 90, values: (_u, ticks, _i, _space, step) => ticks.map((s) => (step >= DAY_S ? day : clock)(new Date(s * 1000))) },
+      { ...axis, size: 22, space: 90, values: (_u, ticks, _i, _space, step) => ticks.map((s) => timeOf(new Date(s * 1000), step)) },
       { ...axis, space: 24, values: (_u, ticks, _i, _space, step) => ticks.map((n) => tickOf(n, step)),
         size: (_u, labels) => 20 + 7 * Math.max(2, ...(labels ?? []).map((label) => label.length)) },
     ],
@@ -42,9 +44,13 @@ function options(width: number): uPlot.Options {
 }
 const plot = usePlot(frame, options, data);
 watch(() => props.points, () => plot.value?.setData(data()));
+function pick(): void {
+  const index = plot.value?.cursor.idx;
+  if (typeof index === "number") emit("pick", index);
+}
 </script>
 
 <template>
-  <div ref="frame" class="plot" role="img" :aria-label="`${label}: ${points.slice(-5).map(([, value]) => value).join(', ')}`" data-test="value-chart"></div>
+  <div ref="frame" class="plot picks" role="img" :aria-label="`${label}: ${points.slice(-5).map(([, value]) => value).join(', ')}`" data-test="value-chart" @click="pick"></div>
   <p class="at" aria-hidden="true">{{ pointed || "\u00a0" }}</p>
 </template>

@@ -30,7 +30,7 @@ export const menu = (): Record<string, MenuEntry[]> => ({
     entry("clients", { "/clients": "client.all", "/refused": "refused.title", "/limits": "limits.title", "/banned": "nav.banned" }),
     entry("subscriptions"),
     entry("groups"),
-    entry("topics", { "/topic-tree": "tree.title", "/topics": "topic.filters", "/retained": "nav.retained", "/delayed": "nav.delayed", "/topic-metrics": "nav.topicMetrics" }),
+    entry("topics", { "/topic-tree": "tree.title", "/topics": "topic.filters", "/retained": "nav.retained", "/histories": "nav.histories", "/delayed": "nav.delayed", "/topic-metrics": "nav.topicMetrics" }),
   ],
   integration: [entry("rules", { "/rules": "nav.rules", "/connectors": "nav.connectors" }), entry("bridges"), entry("plugins")],
   system: [entry("listeners"), entry("devices"), entry("backups"), entry("settings"), entry("tools", { "/tools/websocket": "nav.socket", "/tools/http": "nav.http" })],

@@ -17,6 +17,7 @@ const KINDS = {
   groups: "backlog_orphaned",
   group: "backlog_full backlog_old",
   letters: "dead_letters dead_letters_full dead_letters_lost",
+  histories: "",
   rules: "action_waits action_deleted",
   connectors: "source_down connector_unsupported",
   bridges: "bridge_down bridge_refused bridge_stalled bridge_orphaned single_bridge",

@@ -15,7 +15,7 @@ export const isTrouble = (e: TimelineEvent): boolean => ["alarm_on", "login_fail
 const OBJECTS: [RegExp, string][] = [
   [/^rules\b/, "rule"], [/^connectors\b/, "connector"], [/^actions\b/, "action"], [/^sources\b/, "source"], [/^api_key\b/, "key"], [/^users\b/, "user"],
   [/^authentication\/[^/]+\/users\b/, "device"], [/^authorization\/sources\/built_in_database\/rules(\/(users|clients))?/, "acl"], [/^banned(\/\w+)?/, "ban"],
-  [/^dashboard_logins\b/, "logins"],
+  [/^dashboard_logins\b/, "logins"], [/^histories\b/, "history"],
   [/^cluster_settings\b/, "setting"], [/^device_switches\b/, "setting"], [/^listeners\b/, "listener"], [/^plugins\b/, "plugin"], [/^trace\b/, "trace"],
   [/^clients\b/, "session"], [/^mqtt\/retainer\/messages?/, "retained"], [/^mqtt\/delayed\/messages/, "delayed"], [/^mqtt\/topic_metrics/, "metric"],
 ];

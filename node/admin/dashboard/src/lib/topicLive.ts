@@ -15,7 +15,7 @@ export interface Seen extends TopicMessage {
 const MESSAGES_MAX = 1000;
 const PAYLOADS_BASE64_MAX = 8 << 20;
 
-function seenOf(m: TopicMessage): Seen {
+export function seenOf(m: TopicMessage): Seen {
   const payload = fromBase64(m.payload);
   return { ...m, preview: previewOf(m), numbers: numbersOf(payload.length === m.payload_size ? toText(payload) ?? "" : "") };
 }

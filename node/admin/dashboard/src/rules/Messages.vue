@@ -1,7 +1,7 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <!-- The last messages of the rule's topics, and what becomes of each; one that can be typed. -->
 <script setup lang="ts">
-import { computed } from "vue";
+import { computed, ref, watch } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import { said } from "../i18n/said";
@@ -10,6 +10,7 @@ import { act } from "../lib/act";
 import { clock } from "../lib/format";
 import { mayAct } from "../lib/session";
 import StateTag from "../components/StateTag.vue";
+import RecordedTrial from "./RecordedTrial.vue";
 import type { Editor } from "./editor";
 import type { Outcome } from "./types";
 
@@ -20,6 +21,10 @@ const { t } = useI18n();
 const s = props.editor.samples;
 const isEvent = computed(() => Boolean(props.editor.event.value));
 const isOn = computed(() => s.state.isOn);
+// The list has either recorded messages or live ones.
+const isRecorded = ref(false);
+watch(isRecorded, (is) => is && s.stop());
+watch(() => s.state.isWanted, (is) => is && (isRecorded.value = false));
 
 const KINDS = { matched: "good", filtered: "none", failed: "bad", source: "none" } as const;
 function sayOf(o: Outcome | undefined): string {
@@ -44,11 +49,13 @@ const publish = () => act(t("rule.published", { topic: own.value.topic }), () =>
     <h2>
       {{ t("rule.messages") }}
       <state-tag v-if="s.state.isWanted" :kind="isOn ? 'good' : s.state.problem ? 'bad' : 'warn'">{{ t(isOn ? "rule.listening" : "socket.connecting") }}</state-tag>
-      <el-button v-if="!isEvent && mayAct()" size="small" class="aside-end" data-test="listen" @click="s.state.isWanted ? s.stop() : s.listen()">
-        {{ t(s.state.isWanted ? "rule.listenEnd" : "rule.listen") }}
-      </el-button>
+      <span v-if="!isEvent && mayAct()" class="aside-end buttons">
+        <el-button v-if="!isRecorded" size="small" data-test="try-recorded" @click="isRecorded = true">{{ t("history.try") }}</el-button>
+        <el-button size="small" data-test="listen" @click="s.state.isWanted ? s.stop() : s.listen()">{{ t(s.state.isWanted ? "rule.listenEnd" : "rule.listen") }}</el-button>
+      </span>
     </h2>
     <p v-if="isEvent" class="hint">{{ t("rule.eventExample") }}</p>
+    <recorded-trial v-else-if="isRecorded" :editor="editor" />
     <p v-else-if="mayAct() && !s.state.isWanted && !s.heard.length" class="hint">{{ t("rule.listenAbout") }}</p>
     <p v-else-if="isOn && !s.heard.length" class="hint" role="status">{{ t("rule.listenNone") }}</p>
     <p v-if="s.state.problem" class="problem" role="alert">{{ s.state.problem }}</p>

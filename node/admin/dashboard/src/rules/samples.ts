@@ -14,11 +14,16 @@ export interface Heard {
   n: number;
   at: Date;
   sample: Sample;
-  isBinary: boolean;
 }
 
 // A topic that the filter lets pass.
 export const topicOf = (filter: string) => filter.replace(/\/#$|^#$/, (all) => (all === "#" ? "plant/1" : "/1")).replace(/\+/g, "1");
+
+export function sampleOf({ payload_base64, ...fields }: HeardMessage): Sample {
+  const bytes = fromBase64(payload_base64);
+  // null keeps the node from filling in its example where the publisher has no id or name.
+  return { clientid: null, username: null, ...fields, payload: toText(bytes) ?? toHex(bytes) };
+}
 
 // The first save of a rule opens the page anew at the rule's address. The messages go along.
 let carried: { id: string; heard: Heard[]; own: { topic: string; payload: string }; isWanted: boolean } | null = null;
@@ -33,15 +38,17 @@ export function useSamples(filters: () => string[]) {
   let turn = 0;
   let timer: number | undefined;
 
-  function add({ payload_base64, ...fields }: HeardMessage) {
-    const bytes = fromBase64(payload_base64), text = toText(bytes);
-    // null keeps the node from filling in its example where the publisher has no id or name.
-    const sample = { clientid: null, username: null, ...fields, payload: text ?? toHex(bytes) };
-    heard.unshift({ n: ++state.n, at: new Date(fields.timestamp), sample, isBinary: text === null });
+  const topicFilters = (): string[] => filters().filter((f) => f && !/^\$(events|sources|bridges)\//.test(f));
+  function add(m: HeardMessage) {
+    heard.unshift({ n: ++state.n, at: new Date(m.timestamp), sample: sampleOf(m) });
     if (heard.length > KEPT_MAX) heard.length = KEPT_MAX;
   }
+  function replace(messages: HeardMessage[]): void {
+    heard.length = 0;
+    messages.slice(-KEPT_MAX).forEach(add);
+  }
   async function poll(mine: number) {
-    const wanted = filters().filter((f) => f && !/^\$(events|sources|bridges)\//.test(f));
+    const wanted = topicFilters();
     try {
       const messages = wanted.length ? await rulesApi.listen(id, wanted) : [];
       if (mine !== turn) return;
@@ -70,7 +77,7 @@ export function useSamples(filters: () => string[]) {
   onBeforeUnmount(stop);
   if (before?.isWanted) listen();
 
-  return { heard, own, state, isCarried: before !== null, listen, stop, carry };
+  return { heard, own, state, isCarried: before !== null, listen, stop, carry, replace, topicFilters };
 }
 
 // ---- an example ----------------------------------------------------------------------------------------------------------

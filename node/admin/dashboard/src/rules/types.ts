@@ -51,6 +51,9 @@ export interface HeardMessage {
   timestamp: number;
   topic: string;
   payload_base64: string;
+  qos?: number;
+  publish_received_at?: number;
+  pub_props?: Record<string, unknown>;
   clientid?: string;
   username?: string;
 }
