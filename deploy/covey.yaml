@@ -1781,6 +1781,11 @@ backup:
   # Example: 10GB
   #min_free_space: auto
 
+  # Whether the backups in backup.dir have the messages of histories. Turn it off when large
+  # histories make the backups too large.
+  # Value: true or false (reload)
+  #with_history: true
+
   # File with the passphrase that encrypts passwords and private keys in these backups; without it
   # they are left out. Set it on every node if you have connectors or secret cluster settings.
   # Value: the path of a file or folder (reload)
