@@ -219,6 +219,7 @@ class OneNode(HistoryCase):
 class ThreeNodes(HistoryCase):
     def test_every_node_serves_a_history_also_after_a_failover(self) -> None:
         nodes = self.replicated()
+        self.await_spread(nodes)
         publishers = [self.connected(node, timeout=30) for node in nodes]
         self.done(nodes[0], "history", "create", "plant", "t/#")
         for number, publisher in enumerate(publishers):
