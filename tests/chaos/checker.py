@@ -7,6 +7,7 @@ from facts import Facts
 from transcript import Event, Unrest
 from rules import BREACHES, EXCEPTIONS, UNJUDGED, Breach, Judgement
 from rules_clean import CleanSessions
+from rules_history import Histories
 from rules_progress import Progress
 from rules_retained import RetainedMessages
 from rules_sessions import Sessions
@@ -21,6 +22,7 @@ def judge(events: list[Event]) -> Judgement:
     sessions = Sessions(facts, result)
     sessions.judge()
     StoredMessages(facts, result, sessions.was_local).judge()
+    Histories(facts, result, sessions.was_local).judge()
     CleanSessions(facts, result).judge()
     RetainedMessages(facts, result).judge()
     Progress(facts, result).judge()

@@ -42,6 +42,7 @@ class Plan:
     payload_bytes: int = 20
     features: Features | None = None
     hangs: bool = False     # it reads its messages, and never acknowledges one
+    history: str = ""       # the one that it reads
 
 
 def message_of(packet: wire.Packet) -> tuple[str, int]:

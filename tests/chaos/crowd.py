@@ -15,7 +15,8 @@ from typing import Callable
 import wire
 from client import Client, Plan
 from features import Features
-from transcript import DELAYED, REQUESTED, Event
+from readers import Reader
+from transcript import DELAYED, RECORDED, REQUESTED, Event
 
 TICK_SECONDS = 0.02
 RETRY_SECONDS = 0.15
@@ -88,6 +89,14 @@ def workers(every: tuple[int, ...]) -> list[Role]:
         Role(Plan("worker-dies", every, clean=True, filters=jobs, hangs=True), (0.3, 1.0))]
 
 
+def readers(every: tuple[int, ...]) -> list[Role]:
+    """Retention overtakes the last one while it is away."""
+    return [*(Role(Plan(f"read{node}", (node,), clean=True, history="whole", ack_delay=0.01 * node)) for node in (1, 2)),
+            Role(Plan("read-roams", every, clean=True, history="whole"), (0.5, 2.5), (0.0, 1.0)),
+            Role(Plan("read-short", (3,), clean=True, history="short")),
+            Role(Plan("read-short-away", every, clean=True, history="short"), (1.0, 2.0), (4.0, 6.0))]
+
+
 class Actor:
     """One client that lives its role."""
 
@@ -150,9 +159,9 @@ class Crowd:
     def __init__(self, addresses: dict[int, str], seed: int, record: Callable[[Event], None], started_at: float,
                  payload_bytes: int, features: Features | None) -> None:
         self.actors = []
-        for role in roles(tuple(addresses)) + workers(tuple(addresses)):
+        for role in roles(tuple(addresses)) + workers(tuple(addresses)) + readers(tuple(addresses)):
             role.plan.payload_bytes, role.plan.features = payload_bytes, features
-            client = Client(role.plan, addresses, record)
+            client = (Reader if role.plan.history else Client)(role.plan, addresses, record)
             client.started_at = started_at
             self.actors.append(Actor(role, client, seed))
         self.loop = asyncio.get_running_loop()
@@ -176,6 +185,11 @@ class Crowd:
 
     def are_answered(self) -> bool:
         return not any(a.client.outgoing for a in self.actors)
+
+    def have_read(self) -> bool:
+        """The readers of each history are at one position."""
+        places = {(a.role.plan.history, a.client.position) for a in self.actors if isinstance(a.client, Reader)}
+        return len(places) == len(RECORDED) and all(position for _, position in places)
 
     def quiet_seconds(self) -> float:
         return self.loop.time() - max(a.client.heard_at for a in self.actors)

@@ -14,8 +14,9 @@ import time
 from typing import Any, Callable
 
 import faults
-import transcript
+import readers
 import server
+import transcript
 import wire
 from client import Client, Plan
 from crowd import Crowd
@@ -99,6 +100,8 @@ class Run:
         helpers = [asyncio.ensure_future(task) for task in (self.read_logs(), self.watch_itself(), self.server.live())]
         if not await self.until(self.world.are_linked, START_SECONDS_MAX, "all nodes linked at the start"):
             return
+        if not await self.until(self.world.are_histories_recording, START_SECONDS_MAX, "the histories record at the start"):
+            return
         crowd = Crowd({n.number: n.address for n in self.world.nodes}, self.seed, self.events.append, self.started_at,
                       self.payload_bytes, self.features)
         if not await self.until(crowd.have_come, START_SECONDS_MAX, "all clients there at the start"):
@@ -111,6 +114,7 @@ class Run:
             await self.restart_at_rest(crowd)
         crowd.stop()
         await asyncio.gather(*(self.look_at_retained(n.number, n.address) for n in self.world.nodes))
+        await self.read_again()
         for helper in helpers:
             helper.cancel()
 
@@ -127,6 +131,7 @@ class Run:
         await self.await_stored(crowd)
         await self.until(lambda: crowd.are_answered() and crowd.quiet_seconds() > QUIET_SECONDS, REST_SECONDS_MAX,
                          "quiet after the last message")
+        await self.until(crowd.have_read, REST_SECONDS_MAX, "all readers at the end of their history")
         await self.until(self.is_nothing_left, 5, lambda: "nothing that waits any more: " + ", ".join(self.left))
 
     async def await_stored(self, crowd: Crowd) -> None:
@@ -155,6 +160,16 @@ class Run:
         self.left = await self.world.left_over()
         return not self.left
 
+    async def read_again(self) -> None:
+        """A new reader shows what the faults have left of the history."""
+        end = max((e.position for e in self.events if isinstance(e, transcript.Read) and e.history == "whole"), default=0)
+        reader = readers.Reader(Plan("read-again", (3,), clean=True, features=self.features, history="whole"),
+                                {3: self.world.node(3).address}, self.events.append)
+        reader.started_at = self.started_at
+        if await self.until(lambda: reader.connect(3), 5, "node 3 admits a new reader"):
+            await self.until(lambda: reader.position >= end, REST_SECONDS_MAX, "a new reader at the end of the history")
+            reader.leave("client")
+
     async def look_at_retained(self, node: int, address: str) -> None:
         """A new client reads what is retained on a node."""
         found: list[transcript.Event] = []
@@ -181,7 +196,9 @@ def main() -> int:
     parser.add_argument("--features", action="store_true")
     args = parser.parse_args()
     features = Features(args.folder) if args.features else None
-    common = {**server.settings(MOUNTPOINT if features else ""), "log.level": args.log_level, "cluster.without_majority": args.without_majority}
+    mountpoint = MOUNTPOINT if features else ""
+    common = {**server.settings(mountpoint), **readers.settings(mountpoint),
+              "log.level": args.log_level, "cluster.without_majority": args.without_majority}
     may_be_full = "full" in args.faults
     workers = itertools.cycle(map(int, args.workers.split(",")))
 

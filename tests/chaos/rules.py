@@ -22,6 +22,7 @@ UNJUDGED = {
     "subscription": "deliveries for a subscription that a node may not have known",
     "local": "deliveries to or from a client while it had a local session",
     "progress": "messages that waited for 15 s at a node in trouble, or during several faults",
+    "trimmed": "messages that a history dropped for a full disk before any reader had them",
     "outage": "connections that a node closed when it had no majority",
 }
 BREACHES = {
@@ -31,6 +32,7 @@ BREACHES = {
     "early": "a delayed message came before its time",
     "order": "messages of one publisher on one topic came in another order",
     "alien": "a message came that nobody sent, or that was not subscribed",
+    "position": "a reader of a history did not get each position once, in rising order, with the same message as the others",
     "absent": "a session was there, and CONNACK said that it was not",
     "present": "CONNACK told of a session that could not be there",
     "retained": "nodes have another retained message than the last one",

@@ -8,11 +8,12 @@ from checker import EXCEPTIONS, judge
 from transcript import (Answered, Connected, Connecting, Ended, Event, Got, Healed, Requested, Rested, Retained, Sent, Serving,
                         Subscribed, Subscribing, Unread, Verdict, Willing)
 from test_checker_clean import Clean
+from test_checker_history import History
 from test_checker_wills import WillNotStored
 from trials import came, fault
 
 # main.py loads all trials from this module
-__all__ = ["Checker", "Clean", "WillNotStored"]
+__all__ = ["Checker", "Clean", "History", "WillNotStored"]
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 

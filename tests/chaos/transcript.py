@@ -10,6 +10,8 @@ from typing import Any, Iterable
 
 DELAYED, DELAY_SECONDS = "d/", 2    # messages to these topics are delayed for so long
 REQUESTED = "q/"                    # a rule sends the messages of these topics to a server
+RECORDED = {"whole": "c/#", "short": "c/+/2"}      # the filters of the histories
+SHORT_SECONDS = 3                   # for which the history "short" keeps a message
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,6 +119,17 @@ class Unread(Event):
     connection: int
     topic: str
     number: int
+
+
+@dataclass(frozen=True, slots=True)
+class Read(Event):
+    """A reader gets a message of a history. is_gap: it is told that retention has dropped earlier ones."""
+    client: str
+    history: str
+    position: int
+    topic: str
+    number: int
+    is_gap: bool
 
 
 @dataclass(frozen=True, slots=True)

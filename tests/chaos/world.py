@@ -256,6 +256,10 @@ class World:
         up = {m["name"] for m in status["members"] if m["state"] == "alive" and m.get("link") == "up" and m.get("routes_complete")}
         return {n.name for n in self.nodes if n is not node} <= up and status["replication"]["state"] == "safe"
 
+    async def are_histories_recording(self) -> bool:
+        rows = await self.nodes[0].ctl("history", "list", "--json") or ""
+        return {json.loads(row)["status"] for row in rows.splitlines()} == {"recording"}
+
     async def await_copies(self) -> None:
         """Until the loss of a disk would be survived, as the nodes say."""
         for _ in range(COPIES_SECONDS_MAX * 5):
