@@ -53,8 +53,8 @@ class HistoryCase(BackupCase):
         self.connected(node, timeout=30).publish("t/x", b"next", 1, expect=(0,))
         self.assertEqual(payloads(recorded(node, "t/#", "--from", f"@{before[-1]['position']}" if before else "all")), ["next"])
 
-    def gives_way(self, node: Node, used: str, capacity: int) -> None:
-        """A history gets more than the store holds, and then a session takes half of the store. Retention looks at the
+    def gives_way(self, node: Node, used: str, capacity: int, tenths: int) -> None:
+        """A history gets more than the store holds, and then a session takes some tenths of the store. Retention looks at the
         figure `used` once a second, so the session's messages come in parts."""
         part = capacity // 10 // 50_000
         self.done(node, "history", "create", "plant", "h/#")
@@ -64,11 +64,11 @@ class HistoryCase(BackupCase):
         last = until(lambda: shown(node).get("last_position"), 30, node.log)
         self.assertEqual(int(recorded(node, "h/x", "--from", f"@{last - 1}")[-1]["payload"]), 1599)
         kept = shown(node)["messages"]
-        for first in range(0, 5 * part, part):
+        for first in range(0, tenths * part, part):
             until(lambda: figures(node)[used] < 0.83 * capacity, 30, lambda: figures(node))
             self.flood(node, "t/x", range(first, first + part))
         until(lambda: shown(node)["messages"] < kept, 30, node.log)
-        self.assertEqual([int(p.payload) for p in self.backlog(node, "robot")], list(range(5 * part)))
+        self.assertEqual([int(p.payload) for p in self.backlog(node, "robot")], list(range(tenths * part)))
 
     def printed(self, follower: "subprocess.Popen[bytes]", count: int) -> list[Row]:
         assert follower.stdout
@@ -201,7 +201,7 @@ class OneNode(HistoryCase):
         self.assertEqual(shown(node)["code"], "NOT_FOUND")
 
     def test_a_history_gives_way_to_a_session_on_a_nearly_full_disk(self) -> None:
-        self.gives_way(self.node(UNBOUNDED, data=os.path.join(self.mounted("64m"), "data")), "bytes.used", 64 << 20)
+        self.gives_way(self.node(UNBOUNDED, data=os.path.join(self.mounted("64m"), "data")), "bytes.used", 64 << 20, 5)
 
     def test_a_backup_has_the_messages_unless_it_is_told_otherwise(self) -> None:
         node = self.node({"backup.with_history": False, "backup.min_free_space": "1MB"})
@@ -247,7 +247,21 @@ class ThreeNodes(HistoryCase):
     def test_a_history_gives_way_to_a_session_in_a_nearly_full_store(self) -> None:
         nodes = self.replicated({**UNBOUNDED, "storage.map_size": "64MB"}, disk=self.quiet_disk())
         self.await_spread(nodes)        # a change of leader would deliver some messages twice
-        self.gives_way(nodes[0], "replicated.bytes.used", 48 << 20)
+        self.gives_way(nodes[0], "replicated.bytes.used", 48 << 20, 3)
+
+    def test_a_history_leaves_space_for_a_replica_to_catch_up(self) -> None:
+        """The returning node keeps its old replica until it has received the whole partition."""
+        nodes = self.replicated({"storage.map_size": "64MB"}, disk=self.quiet_disk())
+        self.recording(nodes[0])
+        self.flood(nodes[0], "t/x", range(800))
+        until(lambda: "history_trimmed" in nodes[0].ask("api", "/alarms"), 30, nodes.log)
+        self.flood(nodes[0], "t/x", range(600))
+        nodes[2].stop()
+        self.flood(nodes[0], "t/x", range(1000))
+        fills = nodes[0].log().count("fill_begun") + nodes[1].log().count("fill_begun")
+        nodes[2].start()
+        until(lambda: nodes[0].log().count("fill_begun") + nodes[1].log().count("fill_begun") > fills, 30, nodes.log)
+        nodes.await_state("safe")
 
     def test_a_single_node_brings_its_history_into_a_cluster(self) -> None:
         nodes = Machines(3)

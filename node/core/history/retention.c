@@ -81,17 +81,21 @@ static void trim_all(struct shard *sh, void *unused)
 }
 
 /* A message takes more of the store than its size, and the store's usage lags behind. So in each interval the
- * histories take half of the free space at most, and give back half of what is lacking. */
+ * histories take a part of the free space, and give back a part of what is lacking.
+ * A replica that has fallen behind receives its whole partition beside the old one. So a replicated history
+ * also leaves space for a second copy of itself. */
 static uint64_t space_of(const struct history *h, uint64_t used, uint64_t max)
 {
     const struct partition *p = session_partition(h->session);
     const uint64_t bytes = h->session->q->queued_bytes, count = h->session->shard->settings->histories_n;
     const uint64_t limit = max - (max / 4 < MARGIN_BYTES_MAX ? max / 4 : MARGIN_BYTES_MAX);
+    const uint64_t parts = p ? 4 : 2;
+    used += p ? bytes + bytes / 2 : 0;
     if (used > limit)
-        return bytes - (used - limit < bytes ? used - limit : bytes) / 2;
+        return bytes - ((used - limit) / parts < bytes / 2 ? (used - limit) / parts : bytes / 2);
     if (p && !p->has_room) /* the other replicas are full */
         return bytes - bytes / 16;
-    return bytes + (limit - used) / 2 / (count ? count : 1);
+    return bytes + (limit - used) / parts / (count ? count : 1);
 }
 
 void histories_retain(struct shard *sh)
