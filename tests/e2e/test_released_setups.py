@@ -91,7 +91,7 @@ class TestOneNode(Setups):
         nodes = {past: self.after(past, jobs_have(ack_timeout="1s")) for past in (*FRESH, "0.2.0 new")}
         nodes["new, set to true"] = self.after("new", {**jobs_have(ack_timeout="1s"), DISCONNECT: "true"})
         workers = {(past, window): self.worker(node, f"w{window}", is_persistent=True, window=window, takes=never,
-                                                  subscription=f"$share/jobs/{window}")
+                                               subscription=f"$share/jobs/{window}")
                    for past, node in nodes.items() for window in (32, 1)}
         for (past, window), worker in workers.items():
             self.codes(nodes[past], str(window))
@@ -137,7 +137,7 @@ class TestOneNode(Setups):
             lock = Port()
             self.addCleanup(lock.free)
             node = self.after(past, {"authentication.password_file": users, "authentication.jwt.jwks_url": issuer.url,
-                                        "dashboard.listeners.http.enable": True, "dashboard.listeners.http.bind": f"127.0.0.1:{lock.number}"})
+                                     "dashboard.listeners.http.enable": True, "dashboard.listeners.http.bind": f"127.0.0.1:{lock.number}"})
             until(lambda: "jwks_server" in node.ask("alarms", "list"), WAIT, node.log)
             self.connected(node, connect={"username": "anna", "password": b"secret"}, timeout=WAIT)
             readiness[past] = Api(lock.number).raw("GET", "/readyz").status

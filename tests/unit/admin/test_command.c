@@ -94,7 +94,7 @@ static void check_all_usage(int status, const char *a, const char *b)
     assert_true(usage_has(r.text, "retainer clean [<topic or filter>]"));
     assert_true(usage_has(r.text, "listeners restart <id>"));
     assert_true(usage_has(r.text, "acl check [--client ID] [--username U] [--cert N] [--address A] "
-                                  "[--listener L] publish|subscribe <topic>"));
+                                  "[--listener L] [--attr NAME=VALUE] publish|subscribe <topic>"));
     call_fini(&r.call);
 }
 

@@ -15,7 +15,7 @@
 static bool is_hidden_from_viewers(const char *path)
 {
     return strcmp(path, "/topic_tree") == 0 || strcmp(path, "/topic_messages") == 0 ||
-           strcmp(path, "/nodes/{node}/backups/{name}") == 0 ||
+           strcmp(path, "/history/messages") == 0 || strcmp(path, "/nodes/{node}/backups/{name}") == 0 ||
            strcmp(path, "/clients/{clientid}/queue") == 0 ||
            strcmp(path, "/shared_groups/{topic}/backlog") == 0 || strcmp(path, "/events") == 0 ||
            strcmp(path, "/shared_groups/{topic}/backlog/{id}") == 0 ||
