@@ -108,6 +108,7 @@ covey_library(NAME node_core SOURCES
   partition/import/import_in.c
   partition/import/import_out.c
   partition/import/import_piece.c
+  partition/import/pause.c
   partition/key.c
   partition/key_store.c
   partition/cluster_id.c

@@ -7,6 +7,7 @@
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
 #include "node/core/pace.h"
+#include "node/core/partition/import/pause.h"
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/retain/retained.h"
 #include "node/core/shard_i.h"
@@ -105,6 +106,12 @@ static inline __attribute__((always_inline)) enum frame_status next_frame(struct
     return st;
 }
 
+static inline bool waits_for_imports(const struct conn *c, const struct frame *f)
+{
+    return import_pause_holds(c->shard->partitions, f->first >> 1 & 3) && f->first >> 4 == PACKET_PUBLISH &&
+           c->state == CONN_OPEN && !c->is_tunnel;
+}
+
 static inline __attribute__((always_inline)) size_t feed(struct conn *c, uint8_t *buf, size_t n,
                                                          bool is_judged)
 {
@@ -117,6 +124,10 @@ static inline __attribute__((always_inline)) size_t feed(struct conn *c, uint8_t
     while (at < n && c->state != CONN_CLOSING && !c->read_paused) {
         if (next_frame(c, buf + at, n - at, &f) != FRAME_OK || n - at < (size_t)f.header_n + f.body_n)
             break;
+        if (unlikely(waits_for_imports(c, &f))) {
+            conn_congest(c);
+            break;
+        }
         packets++;
         size_t size = (size_t)f.header_n + f.body_n;
         bool go_on = dispatch(c, buf + at, &f, is_judged);

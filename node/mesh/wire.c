@@ -257,6 +257,12 @@ static void transfers_tell(struct wire *w)
     mark_dirty(w);
 }
 
+static void transfers_hear(struct wire *w, uint8_t transfers)
+{
+    w->peer->transfers_heard = transfers;
+    peers_bit_set(&w->mesh->view->importing, w->peer->number, transfers & MESH_IMPORTS_SESSIONS);
+}
+
 static void on_resume(struct wire *w, struct bytes body)
 {
     struct mesh *m = w->mesh;
@@ -290,7 +296,8 @@ static void on_resume(struct wire *w, struct bytes body)
         w->rx_number = 0;
         peer_on_reset(m, p);
     }
-    p->transfers_told = p->transfers_heard = 0;
+    p->transfers_told = 0;
+    transfers_hear(w, 0);
     transfers_tell(w);
     mark_dirty(w);
 }
@@ -310,7 +317,7 @@ static void on_control(struct wire *w, unsigned op, struct bytes body)
         break;
     case RPC_PING:
         if (body.n == 1)
-            w->peer->transfers_heard = body.p[0];
+            transfers_hear(w, body.p[0]);
         if (body.n == 8) /* older nodes send none */
             mesh_stamp_see(w->mesh, be64_get(body.p));
         break;

@@ -3,6 +3,7 @@
 #include "node/admin/api_parts.h"
 #include "node/admin/api_call.h"
 #include "node/admin/routes.h"
+#include "node/core/partition/import/pause.h"
 #include "node/core/publication.h"
 #include "node/core/publication_route.h"
 #include "node/core/session/persist.h"
@@ -87,9 +88,10 @@ static void publish(struct shard *sh, struct sending *s, struct publication *p)
     s->code = p->failed ? (enum reason)p->failed : RC_SUCCESS;
 }
 
-static void send_call(struct shard *sh, void *arg)
+static void send_now(struct shard *sh, void *arg, enum reason unused)
 {
     struct sending *s = arg;
+    (void)unused;
     struct publication p = {.m = message_view(&s->message)};
     struct pending *done = pending_new_call(on_stored, on_never, s);
     if (p.m.qos || p.m.retain)
@@ -99,6 +101,15 @@ static void send_call(struct shard *sh, void *arg)
         persist_hurry(sh);
     publication_fini(sh, &p);
     pending_release(sh, done, RC_SUCCESS);
+}
+
+/* All QoS levels wait alike, so that the messages of a bulk request keep their order. */
+static void send_call(struct shard *sh, void *arg)
+{
+    if (import_pause_holds(sh->partitions, 2))
+        import_pause_await(sh, pending_new_call(send_now, on_never, arg));
+    else
+        send_now(sh, arg, RC_SUCCESS);
 }
 
 /* ---- answers -------------------------------------------------------------------------------------- */

@@ -27,6 +27,7 @@
 #include "node/core/partition/import/flush.h"
 #include "node/core/partition/import/import_in.h"
 #include "node/core/partition/import/import_out.h"
+#include "node/core/partition/import/pause.h"
 #include "node/core/partition/partition.h"
 #include "node/core/partition/stream/receipts.h"
 #include "node/core/partition/stream/receiver.h"
@@ -85,6 +86,7 @@ void partitions_fini(struct shard *sh)
         partition_fini(sh, i);
     edges_fini(sh);
     importer_fini(sh);
+    import_pause_fini(sh);
     mirror_fini(sh);
     interims_fini(sh);
     flushes_drop(sh, LINKS);
@@ -125,6 +127,7 @@ static void leader_change(struct shard *sh, uint32_t partition)
 {
     routes_await(sh);
     importer_on_leader(sh, partition);
+    import_pause_update(sh);
     mirror_on_leader(sh, partition);
     edges_on_leader(sh, partition);
     if (sh->groups)
@@ -181,6 +184,7 @@ void partitions_tick(struct shard *sh)
     acl_digests_tick(sh);
     edges_tick(sh);
     importer_tick(sh);
+    import_pause_update(sh);
     mirror_tick(sh);
     interims_tick(sh);
     flushes_tick(sh);

@@ -139,6 +139,15 @@ struct edge_set {
     bool owes_note;        /* see edges_note() */
 };
 
+/* See import/pause.h. */
+struct import_pause {
+    uint8_t qos_bits; /* bit n: messages with QoS n wait */
+    bool is_over;
+    uint64_t until_ms;
+    struct pending **waiting;
+    uint32_t waiting_n, waiting_cap;
+};
+
 struct partitions {
     struct partition *led[PARTITIONS_MAX];
     /* These serve nobody. A partition loads no session until its predecessor has finished closing. */
@@ -176,6 +185,7 @@ struct partitions {
     uint32_t forgotten_n, forgotten_cap;
     struct partition_outage outage;
     struct importer *importer;
+    struct import_pause import_pause;
     struct list interims;    /* copies whose deletion is not known to be committed, see mirror/interim.h */
     struct mirror *mirror;   /* of shard 0 only */
     bool has_local_sessions; /* there may be persistent ones that the importer does not know */

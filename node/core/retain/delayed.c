@@ -3,6 +3,7 @@
 #include "node/core/access/gate.h"
 #include "node/core/clock/own_time.h"
 
+#include "node/core/partition/import/pause.h"
 #include "node/core/publication.h"
 #include "node/core/partition/mirror/mirror.h"
 #include "node/core/mount.h"
@@ -296,7 +297,7 @@ static bool may_publish(const struct shard *sh)
     const struct partitions *all = sh->partitions;
     return !all ||
            (!mirror_is_in_doubt(sh) && source_has_room(&all->local) && !peers_is_held(&sh->node->peers) &&
-            !(partitions_unknown(all, &sh->node->peers) & ~all->was_local));
+            !import_pause_holds(all, 2) && !(partitions_unknown(all, &sh->node->peers) & ~all->was_local));
 }
 
 /* Begins the next ones, as many as may be under way. */

@@ -336,6 +336,9 @@ static void set_pump(struct shard *sh, uint32_t partition)
 
 void importer_tick(struct shard *sh)
 {
+    /* Publishers wait for a shard that may have sessions (pause.h), so it looks before there is a leader. */
+    if (sh->partitions->has_local_sessions && !sh->partitions->outage.is_local)
+        sessions_find(sh);
     state_publish(sh);
     for (uint32_t i = 0; i < PARTITIONS_MAX; i++) {
         struct import_set *set = set_of(sh, i);

@@ -10,8 +10,9 @@
  *     3. waits until all nodes send to the partition too (flush.h),
  *     4. sends what the session has got meanwhile, and deletes it.
  *
- * So a message that is published during 3 may arrive twice. The importer stores nothing of its own: after a
- * restart it begins again, and the leader passes over what it has (import_in.h). */
+ * A message that is published meanwhile may arrive twice, unless its publisher waits (pause.h). The importer
+ * stores nothing of its own: after a restart it begins again, and the leader passes over what it has
+ * (import_in.h). */
 
 #include "node/core/partition/message.h"
 
