@@ -111,14 +111,6 @@ void clients_fini(void)
             pipe_free(clients[i].pipe);
 }
 
-bool clients_have_local_session(uint32_t node)
-{
-    for (const struct client *c = clients; c < clients + CLIENTS; c++)
-        if (!is_clean(c) && world_session(run.world, node, c->id))
-            return true;
-    return false;
-}
-
 void clients_start_publishing(void)
 {
     is_publishing = true;
@@ -362,7 +354,10 @@ static void connect(struct client *c)
     uint32_t node = (uint32_t)world_random(w, w->nodes_n);
     char will[16];
     c->is_local = run.stage == STAGE_LOCAL;
-    node = c->is_local ? c->number % w->nodes_n : node; /* a local session does not follow its client */
+    if (c->is_local && !run.is_growing) /* a local session does not follow its client */
+        node = c->number % w->nodes_n;
+    else if (c->is_local && !is_clean(c))
+        node = 0;
     if (!world_is_up(w, node) || w->now_ms < w->nodes[node].stalled_until_ms)
         return;
     c->will = has_will(c) ? judge_will_new(c->number) : 0;

@@ -11,7 +11,7 @@
  * - a handover doubles no message to a plain subscriber, and loses none with QoS 0
  * - an acknowledged delayed message comes, and not early; with QoS 2 once
  * - the request of an acknowledged message reaches the server, and at rest no mirror has a row
- * - a session that is being imported may get or send a message twice or out of order, but loses none
+ * - a session that is imported under faults may get or send a message twice or out of order, but loses none
  *
  * A clean subscriber is owed each message, unless a node dies or counts as dead before it has arrived. It
  * gets a delayed one only once in runs in which no node ends. With `serve`, nothing is owed to or by a client
@@ -97,7 +97,7 @@ uint32_t judge_published(uint32_t client, uint32_t session, uint32_t topic, unsi
         .client = (uint8_t)client, .topic = (uint8_t)topic, .qos = (uint8_t)qos, .session = session};
     m->sent_ms = run.world->now_ms;
     m->is_local = is_local;
-    m->is_exact = run.stage != STAGE_IMPORTING;
+    m->is_exact = run.stage != STAGE_IMPORTING || run.is_growing;
     for (uint32_t i = 0; i < CLIENTS; i++) {
         m->owed |= (judge.topics[i] >> topic & 1) << i;
         for (unsigned why = 0; why < UNJUDGED_KINDS; why++)
@@ -146,7 +146,7 @@ static void delayed_received(uint32_t client, uint32_t message, bool is_first)
 void judge_on_founding(void)
 {
     for (uint32_t i = 0; i < judge.messages_n; i++)
-        judge.messages[i].is_exact = judge.messages[i].is_acked;
+        judge.messages[i].is_exact = judge.messages[i].is_acked || run.is_growing;
 }
 
 bool judge_is_exact(uint32_t message)

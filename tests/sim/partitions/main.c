@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/partition/state.h"
+#include "node/core/shard_i.h"
 #include "proto/base/hash.h"
 #include "tests/sim/partitions/sim.h"
 
@@ -20,9 +22,9 @@ static const char usage[] =
     "Without --nodes there are 3 or 5, and without --partitions 4.\n"
     "With --mixed-shards each node has 1, 3, 12 or 20 shards, changing at each start.\n"
     "With --no-ids some clients connect without a client id.\n"
-    "With --histories there are histories and their readers, and no local sessions. It does not go\n"
-    "with --imports or --mirrors.\n"
-    "With --imports the sessions are local at first, and are imported under faults.\n"
+    "With --histories there are histories and their readers. It does not go with --mirrors.\n"
+    "With --imports the sessions are local at first, and are imported under faults. In 3 seeds of\n"
+    "7 a single node grows without faults instead, which duplicates and reorders nothing.\n"
     "With --breaks the only faults are broken connections between nodes, which double nothing.\n"
     "With --handovers leaders only hand over, which loses and doubles nothing with any QoS.\n"
     "With --mirrors there are delayed messages, and requests for a server that comes and goes.\n"
@@ -170,7 +172,7 @@ static void faults_step(void)
         trouble.until_ms = run.ailing = 0;
         run.changed_ms = w->now_ms;
     }
-    if (run.is_ending || run.has_sick_node)
+    if (run.is_ending || run.has_sick_node || (run.is_growing && run.stage == STAGE_IMPORTING))
         return;
     if (!run.has_only_breaks && !world_random(w, run.stage == STAGE_IMPORTING ? 15 : 150))
         (run.has_only_handovers ? world_hand_over : world_depose)(w,
@@ -187,7 +189,7 @@ static void faults_step(void)
 static bool are_imports_done(void)
 {
     for (uint32_t i = 0; i < run.world->nodes_n; i++)
-        if (!world_is_up(run.world, i) || clients_have_local_session(i))
+        if (!world_is_up(run.world, i) || peers_get(&node_peers(run.world->nodes[i].node)->shards_importing))
             return false;
     return true;
 }
@@ -236,6 +238,14 @@ static void settle(void)
     }
 }
 
+/* Imports must lose nothing without the pause either: it has a time limit, and 0.3.0 has none. */
+static void import_pauses_skip(void)
+{
+    for (const struct world_node *n = run.world->nodes; n < run.world->nodes + run.world->nodes_n; n++)
+        for (uint32_t i = 0; i < n->shards; i++)
+            node_shard(n->node, i)->partitions->import_pause.is_over = true;
+}
+
 /* The first fault comes while the imports begin. */
 static void local_run(void)
 {
@@ -245,6 +255,8 @@ static void local_run(void)
     world_trace(w, "the partitions are FOUNDED");
     run.stage = STAGE_IMPORTING;
     judge_on_founding();
+    if (run.seed % 7 > 3)
+        import_pauses_skip();
     world_set_founded(w, true);
     trouble.next_ms = w->now_ms + world_random(w, 400);
 }
@@ -313,6 +325,7 @@ static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
                        .has_mirrors = strcmp(mode, "--mirrors") == 0,
                        .totals = run.totals,
                        .has_imports = has_imports,
+                       .is_growing = has_imports && seed % 7 < 3,
                        .stage = has_imports ? STAGE_LOCAL : STAGE_REPLICATED};
     memset(&trouble, 0, sizeof trouble);
     world_make(seed);
@@ -328,6 +341,8 @@ static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
         readers_init();
     if (has_imports)
         world_set_founded(run.world, false);
+    if (has_imports && options.has_histories)
+        readers_add_local_histories();
     settle();
     run.world->serves = seed % 5 < 2 && !has_imports && !has_sick_node && !options.has_histories;
     clients_start_publishing();

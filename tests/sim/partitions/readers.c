@@ -4,7 +4,12 @@
 #include "tests/sim/partitions/sim.h"
 
 #include "node/core/history/definition.h"
+#include "node/core/history/life.h"
+#include "node/core/history/recording.h"
 #include "node/core/history/request.h"
+#include "node/core/history/state.h"
+#include "node/core/partition/state.h"
+#include "node/core/session/persist.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -54,6 +59,28 @@ void readers_init(void)
     recorded_init();
 }
 
+void readers_add_local_histories(void)
+{
+    struct node *node = run.world->nodes[0].node;
+    for (uint32_t i = 0; i < HISTORIES; i++) {
+        const struct history_definition *d = &definitions[i];
+        uint8_t text[HISTORY_ID_MAX];
+        const struct bytes id = history_id_put(text, bytes_str(d->name));
+        struct shard *sh = node_shard(node, node_home(node, id));
+        struct session *s = session_new_in(sh, NULL, id, 0);
+        s->expiry_s = SECONDS_FOREVER;
+        s->version = MQTT_V5;
+        s->q = sendq_new(1);
+        history_restore(
+            s, &(struct record_session){.history = {d->age_ms_max, d->bytes_max, history_clock(sh)}});
+        persist_session(s);
+        session_sub_add(s, &(struct topic_filter){.filter = bytes_str(d->topic)})->qos = d->qos;
+        persist_sub(s->subs[0]);
+        sh->partitions->has_local_sessions = true;
+        reading.calls[i].is_done = true;
+    }
+}
+
 /* ---- readers ---- */
 
 static void reader_connect(struct reader *r)
@@ -100,7 +127,7 @@ static void reader_on_packet(struct reader *r, const struct wire_packet *p)
 void readers_step(void)
 {
     struct world *w = run.world;
-    if (reading.stage != READING && reading.stage != REREADING)
+    if (run.stage != STAGE_REPLICATED || (reading.stage != READING && reading.stage != REREADING))
         return;
     for (struct reader *r = reading.readers; r < reading.readers + READERS; r++) {
         struct wire_packet p;

@@ -7,7 +7,9 @@
  * 3. a reader gets each matching position once, in rising order
  * 4. that also holds when it resumes at another node, and when it reads everything again after all faults
  * 5. a reader misses only what retention has dropped, and is told so; progress.c times the publishers
- * meanwhile */
+ * meanwhile
+ *
+ * As in judge.c, duplicates and order are not judged for messages that meet an import under faults. */
 #include "tests/sim/partitions/sim.h"
 
 #include <inttypes.h>
@@ -109,6 +111,8 @@ static void order_judge(const struct record_log *log)
     for (const struct logged *e = log->v; e < log->v + log->n; e++) {
         const struct published m = judge_message(e->message);
         uint32_t *last = &newest[m.client][m.qos];
+        if (!judge_is_exact(e->message))
+            continue;
         if (is_seen[e->message] && m.qos != 1)
             finding("message %u is recorded twice, with QoS %u", e->message, m.qos);
         if (!is_seen[e->message] && *last > e->message && judge_message(*last).session == m.session)

@@ -18,7 +18,7 @@ enum unjudged {
     UNJUDGED_SUBSCRIPTION, /* the SUBACK came while a node was out of reach */
     UNJUDGED_CLEAN,        /* the subscriber is clean, and a node died or counted as dead before it came */
     UNJUDGED_LOCAL,  /* the publisher or the subscriber has had a local session for want of a majority */
-    UNJUDGED_IMPORT, /* order and duplicates, while sessions are imported */
+    UNJUDGED_IMPORT, /* order and duplicates, while sessions are imported under faults */
     UNJUDGED_KINDS,
 };
 
@@ -35,6 +35,7 @@ struct run {
     enum faults faults;
     /* With --imports the run begins without partitions, and founds them amid the traffic. */
     bool has_imports;
+    bool is_growing;         /* then node 0 has all local sessions, and no fault comes during their import */
     bool has_only_breaks;    /* with --breaks no leader changes, and links break for a moment */
     bool has_only_handovers; /* with --handovers leaders change in order, and all clients stay */
     bool has_mirrors;        /* with --mirrors some messages are delayed, and the others make requests */
@@ -83,8 +84,6 @@ void clients_step(void);
 /* All are connected, and no packet of theirs waits for an answer. */
 bool clients_are_settled(void);
 void clients_start_publishing(void);
-/* Whether the node has a local session of a persistent client. */
-bool clients_have_local_session(uint32_t node);
 
 /* ---- progress.c ---- */
 
@@ -104,6 +103,8 @@ void progress_refused(uint32_t client, uint32_t node);
 enum { HISTORY_WHOLE, HISTORY_SHORT, HISTORIES };
 
 void readers_init(void);
+/* Gives node 0 the histories as local sessions, as if it had run alone before. */
+void readers_add_local_histories(void);
 void readers_step(void);
 /* As judge_missing(). At the end of a run it has the histories judged, and deletes them. */
 const char *readers_missing(void);
@@ -144,9 +145,9 @@ struct published judge_message(uint32_t message);
 void judge_delayed(uint32_t message, uint32_t ms);
 /* The server has got the message's request. */
 void judge_requested(uint32_t message);
-/* The imports begin: what is not acknowledged yet may come twice. */
+/* The imports begin: under faults, what is not acknowledged yet may come twice. */
 void judge_on_founding(void);
-/* Whether the message was published wholly before or after the imports. */
+/* Whether the message was published wholly before or after all imports under faults. */
 bool judge_is_exact(uint32_t message);
 /* Its publisher has sent it again. */
 void judge_repeated(uint32_t message);
