@@ -126,7 +126,7 @@ struct run {
     bool denies_only; /* the client may or may not be meant: what allows does not count */
 };
 
-enum { RUNS_MAX = ACL_WHOS };
+enum { RUNS_MAX = ACL_WHOS + 1 }; /* a tenant's client has two ids */
 
 struct runs {
     struct run v[RUNS_MAX];
@@ -168,6 +168,8 @@ static void runs_of(struct runs *r, const struct acl *a, const struct acl_client
     run_add(r, a, a->starts[ACL_ALL], a->starts[ACL_ALL + 1], false);
     run_add_name(r, a, ACL_USER, c->username.n ? c->username : bytes_of("", 0));
     run_add_name(r, a, ACL_CLIENT, client_id_bare(c->client_id));
+    if (client_id_tenant(c->client_id).n)
+        run_add_name(r, a, ACL_CLIENT, c->client_id);
     if (c->is_partial)
         run_add(r, a, a->n, a->certs_end, true);
     else
