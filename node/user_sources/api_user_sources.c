@@ -6,6 +6,7 @@
 #include "node/admin/routes.h"
 #include "node/auth/dialect/query.h"
 #include "node/core/access/review_walk.h"
+#include "node/core/node.h"
 #include "node/io/access/authn.h"
 #include "proto/base/mem.h"
 
@@ -94,6 +95,7 @@ struct login_trial {
     struct authn *authn;
     struct login login; /* views into the call's body */
     json_t *answer;
+    char attr_templates[]; /* a copy, since a reload may free the settings */
 };
 
 static void login_trial_work(void *arg)
@@ -117,11 +119,23 @@ static bool login_trial_reply(struct api_call *c)
     return false;
 }
 
+/* Returns the client_attrs of the first listener that has some and checks logins with the user sources. */
+static struct bytes trial_attr_templates(const struct settings *node)
+{
+    for (uint32_t i = 0; i < node->listeners_n; i++) {
+        const struct settings *l = &node->listeners[i];
+        if (l->client_attrs && memchr(l->vet.step, VET_SOURCES, l->vet.n))
+            return bytes_str(l->client_attrs);
+    }
+    return bytes_str("");
+}
+
 static void login_try(struct api_call *c)
 {
     const struct bytes client_id = text_or_none(c->body, "clientid");
     const char *address = json_str(c->body, "peerhost");
-    struct login_trial *t = c->state = mem_alloc(sizeof *t);
+    const struct bytes templates = trial_attr_templates(node_settings(c->env->conf.node));
+    struct login_trial *t = c->state = mem_alloc(sizeof *t + templates.n);
     *t = (struct login_trial){.call = c,
                               .authn = c->env->conf.authn,
                               .login = {{[LOGIN_USERNAME] = text_or_none(c->body, "username"),
@@ -129,6 +143,8 @@ static void login_try(struct api_call *c)
                                          [LOGIN_PEERHOST] = bytes_str(address ? address : "127.0.0.1"),
                                          [LOGIN_CERT_NAME] = text_or_none(c->body, "cert_common_name"),
                                          [LOGIN_PASSWORD] = text_or_none(c->body, "password")}}};
+    memcpy(t->attr_templates, templates.p, templates.n);
+    t->login.v[LOGIN_ATTR_TEMPLATES] = bytes_of(t->attr_templates, templates.n);
     c->state_free = free;
     if (!offload_run(c->api->trials, login_trial_work, login_trial_done, t)) {
         api_fail(c, 503, "BUSY", "Too much is being tried: try again.");
@@ -175,6 +191,7 @@ API_SHAPE(login_result_shape, "user_source_result",
           API_MAY("reason", STRING, "Why the client is refused, in English"),
           API_MAY("hash", STRING, "How the password is checked"),
           API_MAY("username", STRING, "The user's name, if the source spells it otherwise"),
+          API_MAY("client_attrs", ARRAY, "NAME=VALUE of each attribute, at the first listener that has some"),
           API_MAY("is_superuser", BOOL, "Whether the client may do everything"),
           API_MAY("acl", ARRAY, "The client's entries, as lines of an ACL file"));
 API_SHAPE(refresh_shape, "user_source_refresh", API_MAY("username", STRING, "Only the clients of this user"));

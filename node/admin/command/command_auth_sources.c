@@ -91,6 +91,9 @@ static void trial_put(struct call *c, const json_t *answer)
     }
     member_put(out, "Password: ", answer, "hash", "\n");
     member_put(out, "User name: ", answer, "username", "\n");
+    if (json_array_size(json_object_get(answer, "client_attrs")))
+        text_add(out, "Attributes:\n");
+    lines_put(out, json_object_get(answer, "client_attrs"));
     if (json_bool(answer, "is_superuser", false))
         text_add(out, "Superuser: no ACL applies\n");
     if (acl)

@@ -134,10 +134,30 @@ static struct bytes column_find(const void *rows, const char *name)
     return rows_named(rows, 0, name);
 }
 
-void user_values_read(const struct lookup *l, struct source_user *u, const struct rows *rows)
+/* In SQL, all users have the same columns. So a missing one is a fault of the source, and says nothing about
+ * the user. */
+static enum lookup_result tenant_column_check(struct lookup *l, const struct rows *rows)
+{
+    struct bytes template = attrs_find(l->login.v[LOGIN_ATTR_TEMPLATES], bytes_str(ATTR_TENANT));
+    struct placeholder p;
+    char name[ATTR_VALUE_BYTES_MAX];
+    if (l->dialect->type == DATABASE_REDIS || !template.n ||
+        !placeholder_next(&template, PLACEHOLDER_LOGIN, &p))
+        return LOOKUP_OK;
+    snprintf(name, sizeof name, "%.*s", (int)p.name.n, (const char *)p.name.p);
+    if (rows_column(rows, name) != ROWS_COLUMNS_MAX)
+        return LOOKUP_OK;
+    lookup_fail(l, LOOKUP_UNAVAILABLE, "the result has no column %s for the tenant", name);
+    if (l->on_unusable)
+        l->on_unusable(l, false, l->why);
+    return LOOKUP_UNAVAILABLE;
+}
+
+enum lookup_result user_values_read(struct lookup *l, struct source_user *u, const struct rows *rows)
 {
     u->login_values =
         login_values_collect(l->login.v[LOGIN_ATTR_TEMPLATES], PLACEHOLDER_LOGIN, column_find, rows);
+    return tenant_column_check(l, rows);
 }
 
 void source_user_fini(struct source_user *u)

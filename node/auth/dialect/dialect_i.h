@@ -23,8 +23,8 @@ void user_rows_check(struct lookup *l, const struct rows *rows, uint32_t column)
 enum lookup_result user_name_set(struct lookup *l, struct source_user *u, struct bytes name);
 /* The same for the column "username" of the first row, if that column has the user's name. */
 enum lookup_result user_name_read(struct lookup *l, struct source_user *u, const struct rows *rows);
-/* Sets u->login_values from the first row. */
-void user_values_read(const struct lookup *l, struct source_user *u, const struct rows *rows);
+/* Sets u->login_values from the first row. Fails if the tenant's column is missing. */
+enum lookup_result user_values_read(struct lookup *l, struct source_user *u, const struct rows *rows);
 /* Returns true if the names differ only in spaces, and in the case of ASCII letters. */
 bool name_is_alike(struct bytes a, struct bytes b);
 

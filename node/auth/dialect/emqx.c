@@ -33,9 +33,10 @@ static enum lookup_result user_of_row(struct lookup *l, const struct rows *rows,
     const struct bytes salt =
         is_5 ? rows_named(rows, 0, "salt") : rows_cell(rows, 0, positional_column(rows, 1));
     user_rows_check(l, rows, column);
-    user_values_read(l, out, rows);
     out->is_superuser = is_5 && d->has_superusers && cell_is_true(rows_named(rows, 0, "is_superuser"));
-    const enum lookup_result result = user_hash_set(l, out, hash, stored_hash_of_emqx(&d->hash, hash, salt));
+    enum lookup_result result = user_hash_set(l, out, hash, stored_hash_of_emqx(&d->hash, hash, salt));
+    if (result == LOOKUP_OK)
+        result = user_values_read(l, out, rows);
     return result == LOOKUP_OK ? user_name_read(l, out, rows) : result;
 }
 

@@ -25,7 +25,7 @@ enum lookup_result go_auth_user(struct lookup *l, struct source_user *out)
     if (result == LOOKUP_OK)
         result = user_name_read(l, out, &rows);
     if (result == LOOKUP_OK)
-        user_values_read(l, out, &rows);
+        result = user_values_read(l, out, &rows);
     rows_fini(&rows);
     return result;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/sources/trial.h"
 
+#include "node/auth/attr_templates.h"
 #include "node/rights/acl_padding.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
@@ -86,6 +87,34 @@ static const char *user_verdict(const struct trial *t, const struct source_user 
     return (u->hash ? stored_hash_verify(u->hash, password) : u->is_verified) ? "accepted" : "wrong_password";
 }
 
+/* Returns the user's attributes, from malloc(), or NULL. */
+static char *attrs_show(const struct trial *t, const struct source_user *u)
+{
+    const struct bytes *login = t->inquiry.lookup.login.v;
+    const struct client_values values = {.username =
+                                             u->is_name_checked ? login[LOGIN_USERNAME] : bytes_of(NULL, 0),
+                                         .cert_name = login[LOGIN_CERT_NAME],
+                                         .login_values = bytes_str(u->login_values)};
+    char *attrs = attr_templates_fill(login[LOGIN_ATTR_TEMPLATES], &values);
+    struct bytes rest = bytes_str(attrs);
+    if (rest.n)
+        json_object_set_new(t->answer, "client_attrs", json_array());
+    for (struct attr a; attrs_next(&rest, &a);)
+        json_array_append_new(json_object_get(t->answer, "client_attrs"),
+                              json_sprintf("%.*s=%.*s", (int)a.name.n, (const char *)a.name.p, (int)a.value.n,
+                                           (const char *)a.value.p));
+    return attrs;
+}
+
+/* A trial has no certificate and no token, so it checks only a tenant from the user's name or row. */
+static bool login_lacks_tenant(const struct login *login)
+{
+    const struct bytes template = attrs_find(login->v[LOGIN_ATTR_TEMPLATES], bytes_str(ATTR_TENANT));
+    return template.n &&
+           template_has(template, PLACEHOLDER_LOGIN | PLACEHOLDER_USERNAME | PLACEHOLDER_USERNAME_DOMAIN) &&
+           !attr_value_is_level(attrs_find(login->v[LOGIN_ATTRS], bytes_str(ATTR_TENANT)));
+}
+
 static enum lookup_result rights_show(struct trial *t, uint32_t home, bool is_superuser)
 {
     struct source_rights rights = {.is_superuser = is_superuser};
@@ -120,9 +149,16 @@ json_t *source_trial_run(struct source_set *set, const struct login *login)
     const char *verdict = result == LOOKUP_OK ? user_verdict(&t, &user) : "unknown";
     if (user.name)
         t.inquiry.lookup.login.v[LOGIN_USERNAME] = bytes_str(user.name);
+    char *attrs = result == LOOKUP_OK ? attrs_show(&t, &user) : NULL;
+    t.inquiry.lookup.login.v[LOGIN_ATTRS] = bytes_str(attrs);
+    if (result == LOOKUP_OK && login_lacks_tenant(&t.inquiry.lookup.login)) {
+        answer_set(&t, "reason", "the listener needs a tenant, and the login gives no valid one");
+        verdict = "refused";
+    }
     if (result == LOOKUP_OK || result == LOOKUP_NO_USER)
         result = rights_show(&t, result == LOOKUP_OK ? t.inquiry.at : SOURCES_MAX, user.is_superuser);
     answer_set(&t, "verdict", result == LOOKUP_OK ? verdict : failure_verdict(&t, result));
+    free(attrs);
     source_user_fini(&user);
     return t.answer;
 }
