@@ -18,6 +18,8 @@
 #define SETTING_FILE   "cluster_settings"
 #define SETTING_BOUND  "(bound)"
 
+/* Returns a new object with the same members, which are also under their keys of setting_guard.h. */
+json_t *setting_guards_added(const json_t *by_key);
 /* Returns a new object, which is empty if there is no file. NULL: the file is unreadable or damaged. */
 json_t *setting_file_read(const char *data_dir);
 /* False: errno says why. */

@@ -7,6 +7,7 @@
 #include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_file.h"
 #include "node/admin/settings/setting_former.h"
+#include "node/admin/settings/setting_guard.h"
 #include "node/bridge/bridge_manager.h"
 #include "node/kit/hlc.h"
 #include "node/kit/merge.h"
@@ -157,7 +158,7 @@ bool setting_is_stored(struct store_reader *reader, struct bytes key)
     return store_get(reader, STORE_META, setting_row(room, key), &value) != ERR_NOTFOUND;
 }
 
-static void setting_store(struct store_batch *batch, struct bytes key, const json_t *record)
+static void setting_row_store(struct store_batch *batch, struct bytes key, const json_t *record)
 {
     uint8_t room[SETTING_ROW_MAX];
     const struct bytes stored = setting_row(room, key);
@@ -171,11 +172,18 @@ static void setting_store(struct store_batch *batch, struct bytes key, const jso
     free(text);
 }
 
+static void setting_store(struct store_batch *batch, struct bytes key, const json_t *record)
+{
+    setting_row_store(batch, key, record);
+    if (setting_guard_find(key))
+        setting_row_store(batch, bytes_str(setting_guard_find(key)), record);
+}
+
 /* Returns true if the record, which is borrowed, is later than the table's. */
 static bool setting_merge(struct setting_table *t, const char *key, json_t *record)
 {
     node_stamp_see(t->env->conf.node, (uint64_t)json_int(record, "stamp", 1));
-    if (!setting_is_later(record, setting_record(t, key)))
+    if (setting_is_guard(bytes_str(key)) || !setting_is_later(record, setting_record(t, key)))
         return false;
     json_put(t->records, key, json_incref(record));
     return true;
@@ -265,10 +273,11 @@ static void setting_revert(void *table, const json_t *now, const json_t *before)
 static void settings_items(void *table, const bool *buckets, json_t *out)
 {
     const char *key;
-    json_t *record;
+    json_t *records = setting_guards_added(((struct setting_table *)table)->records), *record;
     (void)buckets;
-    json_object_foreach (((struct setting_table *)table)->records, key, record)
+    json_object_foreach (records, key, record)
         json_push(out, setting_item(key, record));
+    json_decref(records);
 }
 
 static void settings_commit(struct setting_table *t, struct change *c, const json_t *items)
@@ -308,13 +317,14 @@ static void settings_digest(void *table, char out[TABLE_DIGEST_N])
 {
     uint64_t sum = 0;
     const char *key;
-    json_t *record;
-    json_object_foreach (((struct setting_table *)table)->records, key, record) {
+    json_t *records = setting_guards_added(((struct setting_table *)table)->records), *record;
+    json_object_foreach (records, key, record) {
         char text[SETTING_KEY_MAX + 48];
         snprintf(text, sizeof text, "%s %llx %llx", key, (unsigned long long)json_int(record, "stamp", 0),
                  (unsigned long long)json_int(record, "node", 0));
         sum += merge_hash(bytes_str(text));
     }
+    json_decref(records);
     snprintf(out, TABLE_DIGEST_N, "%016llx", (unsigned long long)sum);
 }
 
