@@ -199,7 +199,10 @@ static struct session *session_get(struct conn *c, const struct connect *k, stru
         session_end(s);
         s = NULL;
     }
-    if (s && (k->clean_start || is_of_deleted_user)) {
+    /* The subscriptions and messages of a tenant's session are of no use behind another mountpoint. */
+    const bool is_remounted =
+        s && c->settings->has_tenants && !bytes_eq(mount_prefix(s->mount), who->mountpoint);
+    if (s && (k->clean_start || is_of_deleted_user || is_remounted)) {
         COUNT(sh, SESSION_DISCARDED);
         session_end(s);
         s = NULL;

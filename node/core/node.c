@@ -15,7 +15,7 @@ enum err node_new(struct node **out, const struct node_conf *conf)
     CHECK(conf->shards > 0 && conf->shards <= NODE_SHARDS_MAX);
     struct node *n = mem_zalloc(sizeof *n);
     n->conf = *conf;
-    n->settings = conf->settings;
+    node_set_settings(n, conf->settings);
     if (conf->partitions.count) {
         CHECK(conf->is_clustered && conf->partitions.count <= PARTITIONS_MAX);
         n->peers.partitions_unknown = UINT64_MAX >> (PARTITIONS_MAX - conf->partitions.count);
@@ -77,6 +77,10 @@ const struct settings *node_settings(const struct node *n)
 
 void node_set_settings(struct node *n, const struct settings *settings)
 {
+    bool uses_attrs = false;
+    for (uint32_t i = 0; i < settings->listeners_n; i++)
+        uses_attrs |= listener_needs_attrs(&settings->listeners[i]);
+    __atomic_store_n(&n->peers.uses_attrs, uses_attrs, __ATOMIC_RELEASE);
     n->settings = settings;
 }
 

@@ -149,6 +149,7 @@ struct settings {
     const char *publisher_properties; /* the same, see publisher.h */
     const struct settings *listeners; /* the node's: those that new connections get */
     uint32_t listeners_n;
+    bool bypasses_tenants;    /* it has none, and admits the users of a listener that has */
     bool has_tenants;         /* client_attrs has the name `tenant` */
     uint32_t packet_size_max; /* bytes after which a packet is refused, fixed header included */
     uint16_t client_id_bytes_max;
@@ -220,5 +221,11 @@ struct settings {
     struct overload_limits overload;            /* the node's */
     struct limit_settings limits[LIMIT_SCOPES]; /* the node's */
 };
+
+/* Returns true if a leader needs RPC_FEATURE_CLIENT_ATTRS for the listener's clients. */
+static inline bool listener_needs_attrs(const struct settings *listener)
+{
+    return listener->client_attrs || listener->publisher_properties;
+}
 
 #endif

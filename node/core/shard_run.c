@@ -2,6 +2,7 @@
 #include "node/core/access/bans_change.h"
 #include "node/core/access/client_attrs.h"
 #include "node/core/access/enhanced.h"
+#include "node/core/access/tenant.h"
 #include "node/core/history/histories.h"
 #include "node/core/history/serve.h"
 #include "node/core/session/blobs.h"
@@ -323,10 +324,12 @@ void shard_settings_set(struct shard *sh, const struct settings *settings)
         sh->overload = (struct overload){0};
     sh->settings = settings;
     const bool may_have_dead_letters = sh->gate.acl && settings->backlogs.groups_n;
-    if (before->hides_sys != settings->hides_sys || may_have_dead_letters)
+    const bool attrs_differ = listeners_attrs_differ(before, settings);
+    const bool tenants_may_differ = attrs_differ && (sh->gate.acl || tenants_listener_find(settings));
+    if (before->hides_sys != settings->hides_sys || may_have_dead_letters || tenants_may_differ)
         gate_renew(sh);
     TELL(sh, settings, .before = before);
-    if (listeners_attrs_differ(before, settings))
+    if (attrs_differ)
         reviews_on_attrs(sh);
     histories_tick(sh);
 }

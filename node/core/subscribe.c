@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/subscribe.h"
 
+#include "node/core/access/tenant.h"
 #include "node/core/backlog/member.h"
 #include "node/core/conn.h"
 #include "node/core/exclusive.h"
@@ -99,6 +100,10 @@ enum reason session_subscribe(struct session *s, struct subscribe_item *item, ui
         code = filter_judge(s, item->filter, &f, text);
     if (code != RC_SUCCESS)
         return code;
+    if (tenant_excludes(s, f.filter)) {
+        *text = "The filter is outside the tenant's mountpoint";
+        return RC_NOT_AUTHORIZED;
+    }
     broadcasts_catch_up(s);
     struct subscription *sub = session_sub_of(s, &f);
     bool existed = sub != NULL;

@@ -138,14 +138,11 @@ void peer_note(struct mesh *m, struct peer *p)
     e.number = p->number;
     e.is_bare = p->is_bare || p->features & RPC_FEATURE_PARTITIONS;
     e.reads_format_2 = p->version ? p->features & RPC_FEATURE_FORMAT_2 : p->noted.reads_format_2;
-    e.reads_format_3 = p->version ? p->features & RPC_FEATURE_FORMAT_3 : p->noted.reads_format_3;
-    peers_set_formats(m->view, p->number, e.reads_format_2, e.reads_format_3);
-    e.lacks_attrs = p->version ? !(p->features & RPC_FEATURE_CLIENT_ATTRS) : p->noted.lacks_attrs;
-    peers_bit_set(&m->view->without_attrs, p->number, e.lacks_attrs);
-    e.reads_histories =
-        p->version ? p->features & RPC_FEATURE_HISTORIES
-                   : p->noted.reads_histories || peers_need_histories(m->view); /* else it gets no link */
-    peers_bit_set(&m->view->without_histories, p->number, !e.reads_histories);
+    e.runs_0_4 = p->version ? rpc_features_have_0_4(p->features)
+                            : p->noted.runs_0_4 || peers_need_0_4(m->view); /* else it gets no link */
+    e.is_seen_before_0_4 = p->version ? !e.runs_0_4 : p->noted.is_seen_before_0_4;
+    peers_set_formats(m->view, p->number, e.reads_format_2, e.runs_0_4);
+    peers_bit_set(&m->view->seen_before_0_4, p->number, e.is_seen_before_0_4);
     snprintf(e.name, sizeof e.name, "%s", p->name);
     if (memcmp(&e, &p->noted, sizeof e) == 0)
         return;
@@ -157,8 +154,7 @@ void peer_free(struct mesh *m, struct peer *p)
 {
     m->peers[p->number] = NULL;
     peers_set_formats(m->view, p->number, true, true);
-    peers_bit_set(&m->view->without_attrs, p->number, false);
-    peers_bit_set(&m->view->without_histories, p->number, false);
+    peers_bit_set(&m->view->seen_before_0_4, p->number, false);
     set_absent(m, p, false);
     peer_met(m, p);
     forward_drop(p);

@@ -203,9 +203,10 @@ static void on_hello(struct wire *w, struct bytes body)
         refuse(w, "no protocol version in common");
         return;
     }
-    if (!(w->features & RPC_FEATURE_HISTORIES) && peers_need_histories(m->view)) {
+    if (!rpc_features_have_0_4(w->features) && peers_need_0_4(m->view)) {
         MESH_COUNT(m, PEERS_FOREIGN);
-        refuse(w, "it runs a release without histories: upgrade it, or delete all histories");
+        refuse(w,
+               "it runs a release without histories and client attributes: upgrade it, or stop using them");
         return;
     }
     struct peer *p = peer_get(m, &h.node_id);

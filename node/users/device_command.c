@@ -5,6 +5,7 @@
 #include "node/admin/api_call.h"
 #include "node/users/device_call.h"
 #include "node/users/device_padding.h"
+#include "node/users/device_rules.h"
 #include "node/users/devices.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/devices/registry_rules.h"
@@ -142,8 +143,11 @@ static void change(struct call *c, bool is_new)
             registry_find(devices_registry(c->env->api->devices), w.who.kind, w.who.name);
         struct bytes rules = m ? m->value : bytes_of(NULL, 0);
         const uint8_t *at = line_find(rules, &w.line);
+        const char *too_old = device_rules_members_check(c->env->conf.node, buffer_bytes(&w.line));
         if (is_new && at)
             call_fail(c, "There is such an ACL entry.");
+        else if (is_new && too_old)
+            call_fail(c, too_old);
         else if (is_new)
             rules_put(c, &w, rules, bytes_of(w.line.p, w.line.n));
         else if (!at)

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/users/device_rules.h"
 
+#include "node/core/node.h"
+#include "node/core/roam/peers.h"
 #include "proto/base/mem.h"
+#include "proto/topic/placeholders.h"
 
 #include <stdlib.h>
 
@@ -98,4 +101,11 @@ json_t *device_rules_json(struct bytes rules)
     }
     free(room);
     return all;
+}
+
+const char *device_rules_members_check(struct node *node, struct bytes rules)
+{
+    return peers_get(&node_peers(node)->seen_before_0_4) && template_has(rules, PLACEHOLDER_ATTR)
+               ? "A node of the cluster is too old for attributes in the ACL: upgrade it first"
+               : NULL;
 }

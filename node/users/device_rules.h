@@ -8,11 +8,15 @@
 #include "node/admin/kit/field.h"
 #include "node/io/devices/registry_rules.h"
 
+struct node;
+
 /* For tables of the API. */
 extern const struct api_shape device_rule_shape;
 
 /* From malloc(). NULL: why says what is wrong, and in which rule. */
 char *device_rules_read(const json_t *rules, size_t *n, struct text *why);
 json_t *device_rules_json(struct bytes rules);
+/* Returns why a member of the cluster could not use these entries, or NULL. */
+const char *device_rules_members_check(struct node *node, struct bytes rules);
 
 #endif

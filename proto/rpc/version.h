@@ -2,6 +2,9 @@
 #ifndef COVEY_RPC_VERSION_H
 #define COVEY_RPC_VERSION_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 /* The protocol between nodes. Two nodes speak the highest version that both know; a node knows its own and
  * the one before, so that a cluster can be upgraded node by node. Within a version, features tell what may be
  * used: an opcode that the other side might not know is only sent when its feature bit is set on both.
@@ -46,5 +49,10 @@ enum { RPC_VERSION = COVEY_RPC_VERSION, RPC_VERSION_MIN = COVEY_RPC_VERSION_MIN 
                             RPC_FEATURE_RIGHTS | RPC_FEATURE_SLICES | RPC_FEATURE_RETAINED_SNAPSHOT |     \
                             RPC_FEATURE_FORMAT_3 | RPC_FEATURE_CLIENT_ATTRS | RPC_FEATURE_HISTORIES       \
                       : 0)
+
+static inline bool rpc_features_have_0_4(uint64_t features)
+{
+    return !(~features & (RPC_FEATURE_FORMAT_3 | RPC_FEATURE_CLIENT_ATTRS | RPC_FEATURE_HISTORIES));
+}
 
 #endif

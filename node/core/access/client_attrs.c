@@ -8,7 +8,7 @@
 #include "proto/base/hash.h"
 
 const char attrs_settings_changed[] =
-    "The listener's client_attrs or publisher_properties have changed; connect again";
+    "The listener's client_attrs, publisher_properties or mountpoint have changed; connect again";
 
 struct bytes session_attrs(const struct session *s)
 {
@@ -41,7 +41,7 @@ uint32_t attr_templates_digest(const struct settings *listener)
     return templates.n ? (uint32_t)hash_bytes(templates.p, templates.n, 0) | 1 : 0;
 }
 
-static const struct settings *listener_of_stored(const struct session *s)
+const struct settings *session_listener_find(const struct session *s)
 {
     return listener_named(s->shard->settings, gate_ident_record(s->ident).listener);
 }
@@ -50,7 +50,7 @@ struct bytes session_attr_templates(const struct session *s)
 {
     if (!s->ident || !s->ident->attrs_digest)
         return bytes_of(NULL, 0);
-    const struct settings *l = s->conn ? s->conn->settings : listener_of_stored(s);
+    const struct settings *l = s->conn ? s->conn->settings : session_listener_find(s);
     return bytes_str(l && attr_templates_digest(l) == s->ident->attrs_digest ? l->client_attrs : NULL);
 }
 
@@ -58,7 +58,7 @@ bool session_attrs_are_outdated(const struct session *s)
 {
     if (s->conn || !s->ident)
         return false;
-    const struct settings *l = listener_of_stored(s);
+    const struct settings *l = session_listener_find(s);
     return s->ident->credential.has_old_attrs || (l ? attr_templates_digest(l) : 0) != s->ident->attrs_digest;
 }
 
@@ -67,6 +67,7 @@ static bool listener_is_outdated(const struct settings *old, const struct settin
     const struct settings *now = listener_named(node, bytes_str(old->listener));
     return now && now != old &&
            (!bytes_eq(bytes_str(now->client_attrs), bytes_str(old->client_attrs)) ||
+            (now->has_tenants && !bytes_eq(bytes_str(now->mountpoint), bytes_str(old->mountpoint))) ||
             !bytes_eq(bytes_str(now->publisher_properties), bytes_str(old->publisher_properties)));
 }
 
@@ -85,5 +86,5 @@ bool conn_attrs_are_outdated(const struct conn *c)
 
 bool listener_awaits_upgrade(const struct node *n, const struct settings *listener)
 {
-    return listener_needs_attrs(listener) && peers_get(&n->peers.without_attrs);
+    return listener_needs_attrs(listener) && peers_get(&n->peers.seen_before_0_4);
 }

@@ -23,22 +23,19 @@ uint32_t attr_templates_digest(const struct settings *listener);
 /* Returns the templates that have made the session's attributes. p is NULL if this node does not have them.
  */
 struct bytes session_attr_templates(const struct session *s);
+/* Returns this node's listener with the name of that of the session's last login, or NULL. */
+const struct settings *session_listener_find(const struct session *s);
 /* Returns true if the session is offline, and its client may get other attributes at its next login. */
 bool session_attrs_are_outdated(const struct session *s);
 
-/* Returns true if the client_attrs or publisher_properties of a listener differ between two settings of a
- * node. */
+/* Returns true if a listener's client_attrs, publisher_properties or mountpoint of tenants differ between two
+ * settings of a node. */
 bool listeners_attrs_differ(const struct settings *before, const struct settings *after);
-/* Returns true if one of these two keys of its listener has changed since c was accepted. */
+/* Returns true if one of these keys of its listener has changed since c was accepted. */
 bool conn_attrs_are_outdated(const struct conn *c);
 extern const char attrs_settings_changed[]; /* the reason string for such a client */
 
-/* Returns true if a leader needs RPC_FEATURE_CLIENT_ATTRS for the listener's clients. */
-static inline bool listener_needs_attrs(const struct settings *listener)
-{
-    return listener->client_attrs || listener->publisher_properties;
-}
-/* Returns true if the listener refuses its clients, because a member of the cluster lacks that feature. */
+/* Returns true if the listener refuses its clients, because a member of the cluster is too old for it. */
 bool listener_awaits_upgrade(const struct node *n, const struct settings *listener);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate_i.h"
 #include "node/core/access/client_attrs.h"
+#include "node/core/access/tenant.h"
 #include "node/core/clock/own_time.h"
 
 #include "node/auth/jwt.h"
@@ -107,7 +108,8 @@ void gate_set(struct shard *sh, struct acl *acl)
     g->acl = acl_ref(acl);
     g->is_stand_in = false;
     how_mask_set(g);
-    if (!acl && (g->has_owners || g->asks.ops || g->asks_reach || sh->settings->hides_sys))
+    if (!acl && (g->has_owners || g->asks.ops || g->asks_reach || sh->settings->hides_sys ||
+                 tenants_listener_find(sh->settings)))
         stand_in_set(g);
     uint32_t round = (uint32_t)(g->pass >> ROUND_SHIFT) + 1;
     if (round > ROUND_MAX) {
@@ -299,6 +301,8 @@ const char *gate_why(const struct shard *sh, const struct acl *own, struct verdi
         return "Denied by the authorization server";
     if (verdict.by == VERDICT_HIDDEN)
         return "Denied: $SYS is hidden from clients with a mountpoint";
+    if (verdict.by == VERDICT_TENANT)
+        return "Denied: the topic and the session are not of the same tenant";
     if (verdict.by == VERDICT_NO_USER)
         return "Denied: the user of this session has been deleted";
     if (verdict.by == VERDICT_NO_SERVER)
@@ -419,6 +423,14 @@ bool gate_lets_will(struct shard *sh, struct session *s, const struct message_in
     return false;
 }
 
+/* Returns true if the message would enter a tenant, or wait in a session from before the tenants. */
+static bool crosses_tenants(const struct shard *sh, const struct session *s, struct bytes topic)
+{
+    if (unlikely(s->mount != NULL) && tenant_excludes(s, topic))
+        return true;
+    return !s->conn && topic_tenant(sh->settings, topic).n && session_lacks_tenant(s);
+}
+
 /* is_granted: a server or a plugin has allowed the subscription by which it comes. */
 static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, bool is_granted)
 {
@@ -426,10 +438,12 @@ static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, 
     struct verdict verdict = verdict_on(sh, s, ACL_SUBSCRIBE, gate_topic_hash(sh, seen), seen);
     if (unlikely(sh->settings->backlogs.groups_n))
         verdict = gate_judge_dead_letter(sh, s, seen, verdict);
+    if (crosses_tenants(sh, s, topic))
+        verdict = (struct verdict){.by = VERDICT_TENANT};
     if (likely(verdict.allows) || (verdict.is_open && is_granted))
         return true;
     /* The node that passes the message to the client decides. */
-    if (verdict.by != VERDICT_HIDDEN && verdict.by != VERDICT_NO_USER &&
+    if (verdict.by != VERDICT_HIDDEN && verdict.by != VERDICT_TENANT && verdict.by != VERDICT_NO_USER &&
         (s->ident->is_partial || gate_is_foreign(sh, s) || session_attrs_are_outdated(s)))
         return true;
     COUNT(sh, ACL_DENIED_DELIVERY); /* not logged: nobody did wrong */
@@ -460,7 +474,8 @@ bool gate_lets_pass(struct shard *sh, const struct publication *p, struct subscr
         bool is_whole;
         struct bytes filter = mount_off(sub->session->mount, route_filter(sub->route));
         struct verdict verdict = gate_judge_filter(sh, sub->session, ACL_SUBSCRIBE, filter, &is_whole);
-        is_whole = is_whole && !gate_has_dead_letters(sh);
+        is_whole = is_whole && !gate_has_dead_letters(sh) && !session_lacks_tenant(sub->session) &&
+                   !tenant_excludes(sub->session, route_filter(sub->route));
         bool all = !g->asks_reach && is_whole && (verdict.allows || (verdict.is_open && is_granted));
         sub->pass = (uint8_t)((g->pass & ~PASS_BITS) | (all ? PASS_WHOLE : PASS_BY_TOPIC));
     }

@@ -13,6 +13,7 @@ enum verdict_by {
     VERDICT_SUPERUSER, /* no rule concerns it */
     VERDICT_SERVER,    /* the authorization server has said so */
     VERDICT_NO_SERVER, /* it does not answer */
+    VERDICT_TENANT,    /* the topic and the session are not of the same tenant */
     VERDICT_HIDDEN,    /* $SYS is hidden from clients with a mountpoint */
     VERDICT_NO_USER,   /* the session's user has been deleted */
 };

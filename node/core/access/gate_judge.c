@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/conn.h"
 #include "node/core/access/client_attrs.h"
+#include "node/core/access/tenant.h"
 #include "node/core/clock/own_time.h"
 #include "node/core/access/gate_i.h"
 #include "node/core/partition/acl_digests.h"
@@ -110,9 +111,9 @@ void gate_ident_restore(struct session *s, const struct record_identity *r)
         acl_unref(own);
         return;
     }
-    if (own || r->is_user_deleted || is_of_tenant(s))
-        gate_owner_note(s->shard, own);
     ident_set(s, r, own);
+    if (own || r->is_user_deleted || is_of_tenant(s) || session_lacks_tenant(s))
+        gate_owner_note(s->shard, own);
 }
 
 struct session *gate_find_reached(struct shard *sh, struct bytes client_id, const void *reached)

@@ -82,7 +82,7 @@ static inline uint64_t slot_position(const struct slot *slot)
 
 static inline bool members_lack_histories(const struct shard *sh)
 {
-    return peers_get(&sh->node->peers.without_histories) != 0;
+    return peers_get(&sh->node->peers.maybe_before_0_4) != 0;
 }
 
 #endif

@@ -31,9 +31,9 @@ struct peers {
     uint32_t link_changes; /* links that have ended or begun: clients may have been elsewhere unheard */
     uint32_t missed; /* peers of which nothing has been heard since our start, and that may be starting too */
     uint64_t old; /* members that were not last seen with 0.3.0 or later, and so cannot read store format 2 */
-    uint64_t without_format_3;      /* they run 0.3.0 or older, or have not said what they run */
-    uint64_t without_attrs;         /* members that were last seen without RPC_FEATURE_CLIENT_ATTRS */
-    uint64_t without_histories;     /* members that are not known to have RPC_FEATURE_HISTORIES */
+    uint64_t maybe_before_0_4;      /* members that run 0.3.0 or older, or have not said what they run */
+    uint64_t seen_before_0_4;       /* those of them that were last seen with such a release */
+    uint64_t uses_attrs;            /* not 0: a listener has client_attrs or publisher_properties */
     uint64_t shards_with_histories; /* that run a history or have a definition; written by the shards */
     uint64_t absent;                /* peers without a link */
     uint64_t has_drain; /* not 0: a drain has begun, and a load balancer may close this node's connections */
@@ -97,7 +97,7 @@ static inline bool peers_has_old(const struct peers *p)
 /* The newest store format that all members can read. */
 static inline uint32_t peers_store_format(const struct peers *p)
 {
-    return peers_has_old(p) ? 1 : peers_get(&p->without_format_3) ? 2 : 3;
+    return peers_has_old(p) ? 1 : peers_get(&p->maybe_before_0_4) ? 2 : 3;
 }
 /* One thread at a time. */
 static inline void peers_bit_set(uint64_t *mask, uint32_t peer, bool is_set)
@@ -107,14 +107,14 @@ static inline void peers_bit_set(uint64_t *mask, uint32_t peer, bool is_set)
 static inline void peers_set_formats(struct peers *p, uint32_t peer, bool reads_2, bool reads_3)
 {
     peers_bit_set(&p->old, peer, !reads_2);
-    peers_bit_set(&p->without_format_3, peer, !reads_3);
+    peers_bit_set(&p->maybe_before_0_4, peer, !reads_3);
 }
-/* Whether nodes without RPC_FEATURE_HISTORIES are refused: as a leader, one would take a history for a
- * client's session. No history is opened while such a node is a member, so others like it may still come
- * then. */
-static inline bool peers_need_histories(const struct peers *p)
+/* Whether nodes before 0.4.0 get no link. Such a node would take a history for a client's session, and ignore
+ * tenants. Neither feature works while one is a member already, so others like it may still come then. */
+static inline bool peers_need_0_4(const struct peers *p)
 {
-    return peers_get(&p->shards_with_histories) && !peers_get(&p->without_histories);
+    return (peers_get(&p->shards_with_histories) && !peers_get(&p->maybe_before_0_4)) ||
+           (peers_get(&p->uses_attrs) && !peers_get(&p->seen_before_0_4));
 }
 static inline bool peers_any(const struct peers *p)
 {

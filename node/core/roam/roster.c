@@ -11,9 +11,8 @@ enum {
     VERSION = 1,
     FLAG_BARE = 1,
     FLAG_FORMAT_2 = 2,
-    FLAG_FORMAT_3 = 4,
-    FLAG_ATTRS = 8,
-    FLAG_HISTORIES = 16,
+    FLAG_RUNS_0_4 = 4,
+    FLAG_MAY_RUN_0_4 = 8,
     HEAD_N = 3 + 8 + NET_ADDR_N,
     KEY_MAX = 32
 };
@@ -33,8 +32,7 @@ static void record_put(struct shard *sh, const struct roster_entry *e)
     *p++ = VERSION;
     *p++ = (uint8_t)e->number;
     *p++ = (e->is_bare ? FLAG_BARE : 0) | (e->reads_format_2 ? FLAG_FORMAT_2 : 0) |
-           (e->reads_format_3 ? FLAG_FORMAT_3 : 0) | (e->lacks_attrs ? 0 : FLAG_ATTRS) |
-           (e->reads_histories ? FLAG_HISTORIES : 0);
+           (e->runs_0_4 ? FLAG_RUNS_0_4 : 0) | (e->is_seen_before_0_4 ? 0 : FLAG_MAY_RUN_0_4);
     p = bytes_put(net_addr_put(be64_put(p, e->epoch), &e->addr), bytes_str(e->name));
     struct bytes k = key_put(key, &e->id), v = bytes_of(value, (uint32_t)(p - value));
     persist_put(sh, STORE_META, k, v);
@@ -90,18 +88,16 @@ static bool entry_take(struct node *n, struct bytes key, struct bytes value)
     e.number = value.p[1];
     e.is_bare = value.p[2] & FLAG_BARE;
     e.reads_format_2 = value.p[2] & FLAG_FORMAT_2;
-    e.reads_format_3 = value.p[2] & FLAG_FORMAT_3;
-    e.lacks_attrs = !(value.p[2] & FLAG_ATTRS);
-    e.reads_histories = value.p[2] & FLAG_HISTORIES;
+    e.runs_0_4 = value.p[2] & FLAG_RUNS_0_4;
+    e.is_seen_before_0_4 = !(value.p[2] & FLAG_MAY_RUN_0_4);
     e.epoch = be64_get(value.p + 3);
     memcpy(e.name, value.p + HEAD_N, value.n - HEAD_N);
     if (!node_id_is_zero(&n->roster[e.number].id))
         return false;
     n->roster[e.number] = e;
     n->peers.ids[e.number] = e.id;
-    peers_set_formats(&n->peers, e.number, e.reads_format_2, e.reads_format_3);
-    peers_bit_set(&n->peers.without_attrs, e.number, e.lacks_attrs);
-    peers_bit_set(&n->peers.without_histories, e.number, !e.reads_histories);
+    peers_set_formats(&n->peers, e.number, e.reads_format_2, e.runs_0_4);
+    peers_bit_set(&n->peers.seen_before_0_4, e.number, e.is_seen_before_0_4);
     return true;
 }
 

@@ -28,8 +28,8 @@ struct roster_entry {
     char name[MEMBER_NAME_MAX];
     uint32_t number;
     bool is_bare; /* it has no local persistent sessions with subscriptions */
-    bool reads_format_2, reads_format_3, reads_histories;
-    bool lacks_attrs; /* see peers.without_attrs */
+    bool reads_format_2;
+    bool runs_0_4, is_seen_before_0_4; /* neither: it has not said what it runs */
 };
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/conn.h"
 #include "node/core/access/client_attrs.h"
+#include "node/core/access/tenant.h"
 #include "node/rules/engine/shard_rules_i.h"
 
 #include "node/core/conn_i.h"
@@ -138,6 +139,14 @@ bool rules_has_sent(const struct shard *sh, struct bytes props)
     return has_sent;
 }
 
+/* A delayed or republished message has no publisher, but its mountpoint names the tenant. May return NULL. */
+static char *tenant_attrs_new(const struct shard *sh, struct bytes mount)
+{
+    struct buffer attrs = {0};
+    attrs_add(&attrs, bytes_str(ATTR_TENANT), topic_tenant(sh->settings, mount));
+    return attrs_take(&attrs);
+}
+
 /* Called for a message that matches a filter of the rule set. A republished message re-enters here while
  * its effect is running (e->now); the outer rules_run() then carries out the new effects. */
 static void on_watched(struct shard *sh, const struct told_watched *t)
@@ -151,6 +160,9 @@ static void on_watched(struct shard *sh, const struct told_watched *t)
                                .is_dup = p->raw.n && p->raw.p[0] >> 3 & 1,
                                .hops = publication_hops(p->origin),
                                .hops_before = rules_hops_before(p->m.props)};
+    char *attrs = !p->by && m.tenant_mount.n ? tenant_attrs_new(sh, m.tenant_mount) : NULL;
+    if (attrs)
+        m.from.attrs = bytes_str(attrs);
     if (m.hops && e->now)
         m.from.id = e->now->rule->id;
     if (!e->is_open)
@@ -158,6 +170,7 @@ static void on_watched(struct shard *sh, const struct told_watched *t)
     engine_message(e, &m, t->match->watched, t->match->watched_n, own_time_clock(sh), shard_random(sh));
     if (!e->now)
         rules_run(sh, p);
+    free(attrs);
 }
 
 void rules_set(struct shard *sh, struct ruleset *set)
