@@ -4,6 +4,7 @@
 #include "node/core/access/gate.h"
 #include "node/core/clock/own_time.h"
 
+#include "node/core/mount.h"
 #include "node/core/publish_out.h"
 #include "node/core/retain/retained.h"
 #include "node/core/retain/retained_scan.h"
@@ -84,7 +85,8 @@ static void find_near(const struct session *s, struct bytes topic, struct explai
         struct bytes filter = route_filter(s->subs[i]->route);
         if (!filter.n || filter.n > EXPLAIN_NEAR_MAX)
             continue;
-        out->near = near_of(filter, topic);
+        const struct bytes seen = mount_off(s->mount, filter);
+        out->near = seen.n < filter.n && topic_match(seen, topic) ? NEAR_MOUNTPOINT : near_of(filter, topic);
         out->near_n = (uint16_t)filter.n;
         bytes_put(out->near_filter, filter);
     }

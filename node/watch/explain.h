@@ -17,9 +17,10 @@ enum { EXPLAIN_SUBS_MAX = 20 /* subscriptions that are listed */, EXPLAIN_NEAR_M
 /* A filter of the client that does not match the topic, but nearly. */
 enum explain_near {
     NEAR_NONE,
-    NEAR_CASE,   /* but for upper and lower case */
-    NEAR_SLASH,  /* but for a slash at the beginning or the end */
-    NEAR_DOLLAR, /* but that + and # at the beginning do not match what begins with $ [MQTT-4.7.2-1] */
+    NEAR_CASE,       /* but for upper and lower case */
+    NEAR_SLASH,      /* but for a slash at the beginning or the end */
+    NEAR_DOLLAR,     /* but that + and # at the beginning do not match what begins with $ [MQTT-4.7.2-1] */
+    NEAR_MOUNTPOINT, /* but that the topic lacks the client's mountpoint */
 };
 
 /* A session, of its home shard. */

@@ -3,6 +3,7 @@
 
 #include "node/why/why_i.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -122,6 +123,19 @@ static void reach_put(json_t *answer, struct reach *r)
     json_put(answer, "recorded", json_of_str(recorded));
 }
 
+static void bare_id_note(json_t *answer, const json_t *parts)
+{
+    struct why_case w = {.answer = answer,
+                         .id = json_str(answer, "clientid"),
+                         .findings = json_object_get(answer, "findings")};
+    bool has_tenants = false;
+    for (size_t i = 0; i < json_array_size(parts); i++)
+        has_tenants |= json_bool(json_object_get(json_array_get(parts, i), "answer"), "has_tenants", false);
+    if (has_tenants)
+        why_find(&w, "note", "BARE_ID", WHY_PARAMS("clientid", w.id),
+                 "For a tenant's client, ask for its full id: $tenant/TENANT/%s.", w.id);
+}
+
 json_t *why_answer(const struct why_query *q, const json_t *parts, const json_t *missing)
 {
     json_t *answer = json_object(), *events = json_array(), *part;
@@ -145,5 +159,7 @@ json_t *why_answer(const struct why_query *q, const json_t *parts, const json_t 
     json_put(answer, "events", events_join(events, q->events_max));
     json_decref(events);
     why_judge(answer);
+    if (q->client.n && !client_id_has_tenant_prefix(q->client) && !json_object_get(answer, "client"))
+        bare_id_note(answer, parts);
     return answer;
 }

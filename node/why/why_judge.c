@@ -58,7 +58,9 @@ static void say_near(struct why_case *w)
         return;
     const char *how = strcmp(near, "case") == 0    ? "upper and lower case count"
                       : strcmp(near, "slash") == 0 ? "a slash at the beginning or the end makes another topic"
-                                                   : "+ and # at the beginning do not match topics with $";
+                      : strcmp(near, "mountpoint") == 0
+                          ? "the client has a mountpoint, so ask for the topic with that prefix"
+                          : "+ and # at the beginning do not match topics with $";
     why_find(w, "problem", "NEAR", WHY_PARAMS("filter", filter, "how", near),
              "It has subscribed to %s, which does not match: %s.", filter, how);
 }

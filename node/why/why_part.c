@@ -4,6 +4,7 @@
 #include "node/admin/command.h"
 #include "node/admin/kit/ask.h"
 #include "node/admin/timeline/timeline.h"
+#include "node/core/access/tenant.h"
 #include "node/why/why_i.h"
 #include "node/bridge/admin/bridges.h"
 #include "node/core/node.h"
@@ -241,7 +242,7 @@ static json_t *sub_rows(const struct inspect_buf *b)
 
 static void rights_put(json_t *o, const struct explain_client *c)
 {
-    static const char *const near[] = {"none", "case", "slash", "dollar"};
+    static const char *const near[] = {"none", "case", "slash", "dollar", "mountpoint"};
     json_put(o, "matching", json_of_u64(c->matching_n));
     json_put(o, "may_receive", json_boolean(c->may_receive));
     json_put(o, "may_publish", json_boolean(c->may_publish));
@@ -331,5 +332,6 @@ json_t *why_part(struct admin_env *env, const struct why_query *q)
     json_put(part, "events", event_rows(env, &g));
     inspect_buf_fini(&g.events);
     inspect_buf_fini(&g.subs);
+    json_put(part, "has_tenants", json_boolean(tenants_listener_find(node_settings(env->conf.node))));
     return part;
 }
