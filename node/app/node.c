@@ -4,6 +4,7 @@
 #include "node/admin/admin.h"
 #include "node/app/cluster_move.h"
 #include "node/app/parts.h"
+#include "node/app/tenants_loss.h"
 #include "node/core/partition/key_store.h"
 #include "node/rules/admin/rule_registry.h"
 #include "node/app/boot.h"
@@ -469,6 +470,11 @@ int node_run(const struct config *conf, const char *const *env, struct log_sink 
     }
     if (libcurl_load()) {
         LOG(log, LOG_ERROR, "node libcurl cannot be loaded error=\"%s\"", libcurl_load());
+        return 1;
+    }
+    const char *loss = tenants_loss_check_start(conf);
+    if (loss) {
+        LOG(log, LOG_ERROR, "node did not start error=\"%s\"", loss);
         return 1;
     }
     signals_block(&set);

@@ -9,6 +9,7 @@
 #include "node/app/logger.h"
 #include "node/app/plugins.h"
 #include "node/app/setting_info.h"
+#include "node/app/tenants_loss.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/access/authn.h"
 #include "node/io/access/authn_files.h"
@@ -264,7 +265,10 @@ static bool fresh_make(struct reload *r, const struct generation *g, struct fres
     struct acl_fault fault;
     struct file_fault file = {""};
     f->authn = authn_conf_of(g->conf, r->log);
-    if (acl_read(r->parts.acl_file, &rules, &f->acl, &fault) != OK)
+    const char *loss = tenants_loss_check(r->now->conf, g->conf, NULL);
+    if (loss)
+        r->result.fault = config_arena_printf(r->arena, "%s\n", loss);
+    else if (acl_read(r->parts.acl_file, &rules, &f->acl, &fault) != OK)
         r->result.fault =
             config_arena_printf(r->arena, "%s:%u: %s\n", rules.path, (unsigned)fault.line, fault.what);
     else if (authn_read(r->parts.authn, &f->authn, &f->users, &file) != OK)
@@ -327,6 +331,7 @@ static void generation_set(struct reload *r, struct generation *g)
     for (uint32_t i = 0; i < io_workers(r->parts.io); i++)
         shard_ask(r->parts.io, i, on_settings, &g->settings);
     node_set_settings(r->parts.node, &g->settings);
+    tenants_loss_note(g->conf, r->log);
     r->now = g;
     before->next = r->past;
     r->past = before;
@@ -432,6 +437,8 @@ char *reload_check(struct reload *r, const json_t *stored, const char *key)
         conf = config_load(&source, &report);
     }
     const char *fault = conf ? fault_find(r, conf, key) : fault_text(r, &report);
+    if (conf && !fault)
+        fault = tenants_loss_check(r->now->conf, conf, json_object_get(stored, key));
     char *copy = fault ? mem_dup(fault, strcspn(fault, "\n")) : NULL;
     config_free(conf);
     free(file.text);
@@ -470,6 +477,7 @@ const struct admin_reload *reload_shown(struct reload *r)
 void reload_start(struct reload *r, const struct reload_parts *parts)
 {
     r->parts = *parts;
+    tenants_loss_note(r->boot, r->log);
 }
 
 void reload_free(struct reload *r)

@@ -156,8 +156,10 @@ static json_t *listener_losses(const struct config *now, const struct config *ne
     }
     const bool has_less_capacity = after && after->max_connections < before->max_connections;
     const bool flips_tenants = after && after->has_tenants != before->has_tenants;
-    return json_pack("{sb sb si si so sI so*}", "disconnects",
-                     is_removed || (after && attrs_change(before, after)), "closes",
+    const bool remounts = after && after->has_tenants && before->has_tenants &&
+                          strcmp(before->mountpoint_in_force, after->mountpoint_in_force) != 0;
+    return json_pack("{sb sb sb si si so sI so*}", "remounts", remounts, "disconnects",
+                     is_removed || remounts || (after && attrs_change(before, after)), "closes",
                      is_removed || is_disabled || is_moved || is_stopped, "logins",
                      (int)(listener_logins(before) & ~kept), "refuses", (int)refuses, "limits", limits,
                      "capacity", (json_int_t)(has_less_capacity ? after->max_connections : 0), "has_tenants",

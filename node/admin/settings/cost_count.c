@@ -17,9 +17,10 @@
 const char *cost_kind_name(enum cost_kind kind)
 {
     static const char *const names[COST_KINDS] = {
-        "listener_closed",        "clients_disconnected", "clients_refused",         "bridge_messages",
-        "group_messages",         "clients_limited",      "bridge_messages_deleted", "group_messages_deleted",
-        "bridge_session_deleted", "sessions_left_behind"};
+        "listener_closed",         "clients_disconnected",   "clients_refused",
+        "bridge_messages",         "group_messages",         "clients_limited",
+        "bridge_messages_deleted", "group_messages_deleted", "bridge_session_deleted",
+        "sessions_left_behind",    "tenants_ended"};
     return names[kind];
 }
 
@@ -143,6 +144,8 @@ static void listeners_count(const struct admin_env *env, const json_t *listeners
     struct io_listener_info l;
     for (uint32_t i = 0; i < io_listeners(env->conf.io); i++) {
         io_listener_info(env->conf.io, i, &l);
+        if (l.is_running && !json_bool(json_object_get(listeners, l.name), "has_tenants", true))
+            cost_add(counts, COST_TENANTS_ENDED, bytes_str(l.name), 1);
         if (l.is_running && json_bool(json_object_get(listeners, l.name), "closes", false))
             cost_add(counts, COST_LISTENER_CLOSED, bytes_str(l.name), 1);
     }
@@ -151,7 +154,7 @@ static void listeners_count(const struct admin_env *env, const json_t *listeners
 /* ---- sessions ---- */
 
 struct session_census {
-    json_t *turned_on, *turned_off; /* {ID: true} of the listeners that gain or lose tenants */
+    json_t *turned_on, *turned_off; /* {ID: true} of the listeners that gain tenants; lose or remount them */
     uint64_t left_behind;
 };
 
@@ -179,7 +182,7 @@ static void sessions_count(const struct admin_env *env, json_t *listeners, json_
     const char *id;
     json_t *loss;
     json_object_foreach (listeners, id, loss)
-        if (json_object_get(loss, "has_tenants"))
+        if (json_object_get(loss, "has_tenants") || json_bool(loss, "remounts", false))
             json_put(json_bool(loss, "has_tenants", false) ? census.turned_on : census.turned_off, id,
                      json_true());
     const bool is_changed = json_object_size(census.turned_on) || json_object_size(census.turned_off);

@@ -8,6 +8,7 @@
  *     {"listeners": {ID: {"disconnects", "closes", "logins": lost bits of admin_conf.login_methods,
  *                         "refuses": bits of enum client_class, "limits": [each key that gets stricter],
  *                         "capacity": max_connections if it falls, else 0,
+ *                         "remounts": its tenants get another mountpoint,
  *                         "has_tenants": the new state, only if it changes}},
  *      "discarding_bridges": {NAME: true}, "expiring_groups": {NAME: true}, "orphans_expire_sooner",
  *      "clean_bridges": {NAME: true} of those that get clean_start,
@@ -35,12 +36,13 @@ enum cost_kind {
     COST_GROUP_MESSAGES_DELETED,
     COST_BRIDGE_SESSION_DELETED,
     COST_SESSIONS_LEFT_BEHIND,
+    COST_TENANTS_ENDED,
     COST_KINDS
 };
 #define COST_KIND_WORDS                                                                                    \
     "listener_closed|clients_disconnected|clients_refused|bridge_messages|group_messages|"                 \
     "clients_limited|bridge_messages_deleted|group_messages_deleted|bridge_session_deleted|sessions_left_" \
-    "behind"
+    "behind|tenants_ended"
 const char *cost_kind_name(enum cost_kind kind);
 
 /* Adds to counts, which are {KIND: {NAME: a number above 0}}. */

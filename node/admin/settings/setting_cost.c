@@ -136,6 +136,10 @@ static json_t *cost_text(enum cost_kind kind, const char *name, long long n)
     case COST_SESSIONS_LEFT_BEHIND:
         return json_sprintf(
             "old sessions that remain until they expire, while their clients get new ones: %lld", n);
+    case COST_TENANTS_ENDED:
+        return json_sprintf(
+            "tenants are no longer isolated: clients of the listener %s can reach the topics of all tenants",
+            name);
     case COST_GROUP_MESSAGES:
     case COST_KINDS:
         break;

@@ -3,11 +3,31 @@
 #include "node/app/config/config_build.h"
 
 #include "node/core/mount.h"
+#include "proto/base/check.h"
 #include "proto/base/padding.h"
 #include "proto/base/placeholder.h"
 #include "proto/topic/placeholders.h"
 
 #include <jansson.h>
+#include <stdio.h>
+#include <strings.h>
+
+static bool is_misspelled_tenant(struct bytes name)
+{
+    static const char *const near[] = {ATTR_TENANT, "tenants", "tennant", "tenent", "tenat"};
+    for (size_t i = 0; i < array_len(near); i++)
+        if (name.n == strlen(near[i]) && strncasecmp((const char *)name.p, near[i], name.n) == 0)
+            return !bytes_eq(name, bytes_str(ATTR_TENANT));
+    return false;
+}
+
+static bool is_placeholder_name(struct bytes value)
+{
+    char text[ATTR_VALUE_BYTES_MAX + sizeof "${}"];
+    snprintf(text, sizeof text, "${%.*s}", (int)value.n, (const char *)value.p);
+    return !memchr(value.p, '$', value.n) &&
+           template_has(bytes_str(text), PLACEHOLDERS_OF_ATTRS | PLACEHOLDER_CLIENT_ID);
+}
 
 /* Each returns what is wrong with an entry, or NULL. */
 static const char *attr_entry_fault(struct attr e)
@@ -15,6 +35,10 @@ static const char *attr_entry_fault(struct attr e)
     struct placeholder first;
     if (!attr_name_is_valid(e.name))
         return "a name has at most 64 letters, digits, _ and -";
+    if (is_misspelled_tenant(e.name))
+        return "only the name tenant keeps tenants apart: use it, or a name that is less like it";
+    if (bytes_eq(e.name, bytes_str(ATTR_TENANT)) && is_placeholder_name(e.value))
+        return PLACEHOLDER_NEAR;
     if (template_has_unknown(e.value, PLACEHOLDERS_OF_ATTRS))
         return "only what was authenticated counts: ${username}, ${username_domain}, ${jwt.CLAIM}, "
                "${login.NAME}, ${cert_common_name}, ${cert_organization} and ${cert_unit}";

@@ -163,6 +163,26 @@ struct settings settings_of(const struct config *conf)
     return set;
 }
 
+static bool method_is_shared(const struct config_listener *a, const struct config_listener *b, uint8_t step)
+{
+    if (!memchr(b->vet.step, step, b->vet.n))
+        return false;
+    if (step == VET_CERTIFICATE)
+        return bytes_eq(bytes_str(a->ssl.cacert), bytes_str(b->ssl.cacert));
+    return step != VET_PASSWORD_FILE || strcmp(a->password_file, b->password_file) == 0;
+}
+
+/* Returns true if the tenants' users of `other` can log in at l without a tenant. */
+static bool listener_bypasses(const struct config_listener *l, const struct config_listener *other)
+{
+    if (!l->enable || l->is_stopped || l->has_tenants || !other->enable || !other->has_tenants)
+        return false;
+    for (uint32_t i = 0; i < l->vet.n; i++)
+        if (method_is_shared(l, other, l->vet.step[i]))
+            return true;
+    return l->allow_anonymous && !l->is_loopback;
+}
+
 struct settings settings_of_listener(const struct config *conf, const struct config_listener *l)
 {
     struct settings s = settings_of(conf);
@@ -178,6 +198,8 @@ struct settings settings_of_listener(const struct config *conf, const struct con
     s.client_attrs = l->client_attrs.list;
     s.publisher_properties = l->publisher_properties.list;
     s.has_tenants = l->has_tenants;
+    for (size_t i = 0; i < conf->listeners_n; i++)
+        s.bypasses_tenants |= listener_bypasses(l, &conf->listeners[i]);
     s.packet_size_max = clamp32(l->max_packet_size);
     s.messages_rate_max = limit64(l->messages_rate);
     s.bytes_rate_max = limit64(l->bytes_rate);

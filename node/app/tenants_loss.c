@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/app/tenants_loss.h"
+
+#include "node/admin/kit/json.h"
+#include "node/app/config/config_arena.h"
+#include "node/file/file_replace.h"
+#include "proto/base/log.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+static const char *tenants_path(const struct config *conf)
+{
+    return config_arena_printf(conf->arena, "%s/tenant_listeners", conf->node.data_dir);
+}
+
+/* Returns the key from which the listener has its attributes. */
+static const struct config_item *attrs_item(const struct config *conf, const struct config_listener *l)
+{
+    for (const struct config_item *own = conf->items; own < conf->items + conf->items_n; own++)
+        if (own->listener == (size_t)(l - conf->listeners) && !own->is_auto &&
+            strcmp(strrchr(own->path, '.'), ".client_attrs") == 0)
+            return own;
+    return config_item_find(conf, "mqtt.client_attrs");
+}
+
+static bool item_is_local(const struct config_item *item)
+{
+    return item->origin != CONFIG_FROM_CLUSTER && item->origin != CONFIG_FROM_DEFAULT;
+}
+
+static json_t *tenant_listeners(const struct config *conf)
+{
+    json_t *ids = json_object();
+    for (const struct config_listener *l = conf->listeners; l < conf->listeners + conf->listeners_n; l++)
+        if (l->enable && l->has_tenants)
+            json_put(ids, l->id, json_boolean(item_is_local(attrs_item(conf, l))));
+    return ids;
+}
+
+/* Takes `before`. */
+static const char *loss_find(json_t *before, const struct config *next, const json_t *new_value)
+{
+    const char *fault = NULL;
+    for (size_t i = 0; !fault && i < next->listeners_n; i++) {
+        const struct config_listener *l = &next->listeners[i];
+        if (!l->enable || l->has_tenants || !json_object_get(before, l->id))
+            continue;
+        const struct config_item *item = attrs_item(next, l);
+        const bool is_empty_map = *item->text && !l->client_attrs.list;
+        const bool is_key_lost = item->origin == CONFIG_FROM_DEFAULT && json_bool(before, l->id, false);
+        if (!is_empty_map && (new_value || item_is_local(item) || is_key_lost))
+            fault = config_arena_printf(next->arena,
+                                        "%s: the listener %s would lose its tenants: keep the attribute "
+                                        "tenant, or first set client_attrs to {} to turn tenants off",
+                                        item->path, l->id);
+    }
+    json_decref(before);
+    return fault;
+}
+
+const char *tenants_loss_check(const struct config *now, const struct config *next, const json_t *new_value)
+{
+    return loss_find(tenant_listeners(now), next, new_value);
+}
+
+const char *tenants_loss_check_start(const struct config *next)
+{
+    const char *path = tenants_path(next);
+    json_t *before = access(path, F_OK) == 0 ? json_load_file(path, 0, NULL) : json_object();
+    if (json_is_object(before))
+        return loss_find(before, next, NULL);
+    json_decref(before);
+    return config_arena_printf(next->arena, "%s: cannot be read: check client_attrs, and delete this file",
+                               path);
+}
+
+void tenants_loss_note(const struct config *conf, struct log_sink *log)
+{
+    const char *path = tenants_path(conf);
+    json_t *ids = tenant_listeners(conf);
+    size_t n;
+    char *text = json_text(ids, &n);
+    const bool is_noted = json_object_size(ids) ? file_replace(path, bytes_of(text, n), 0600)
+                                                : unlink(path) == 0 || errno == ENOENT;
+    if (!is_noted)
+        LOG(log, LOG_ERROR, "config tenants not noted file=%s errno=%d", path, errno);
+    free(text);
+    json_decref(ids);
+}

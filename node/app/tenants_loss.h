@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_APP_TENANTS_LOSS_H
+#define COVEY_APP_TENANTS_LOSS_H
+
+/* Finds a listener that would lose its tenants by mistake. Only `client_attrs: {}` and the removal of a
+ * cluster setting turn tenants off. For the next start, the file `tenant_listeners` of the data directory has
+ * the listeners with tenants: {ID: whether the node's own configuration gives them}. */
+
+#include "node/app/config/config_load.h"
+
+struct log_sink;
+
+/* Each returns why `next` is refused, in the arena of `next`, or NULL. new_value: of a cluster setting that
+ * is being set, or NULL. Settings from other nodes were checked there. */
+const char *tenants_loss_check(const struct config *now, const struct config *next,
+                               const struct json_t *new_value);
+const char *tenants_loss_check_start(const struct config *next);
+
+/* Updates the file for a configuration that has come into force, and logs a failure. */
+void tenants_loss_note(const struct config *conf, struct log_sink *log);
+
+#endif
