@@ -13,7 +13,7 @@ from programs import LAST_RELEASE, released
 from test_identity import IdentityCase
 from test_jwt import SECRET, JwtCase, openssl
 from test_partitions_verdicts import VerdictCase, acl_file
-from user_sources import DENIED, Directory, Keys, SourceCase
+from user_sources import DENIED, Directory, Keys, Postgres, SourceCase
 
 ATTRS, UNAVAILABLE, ADMINISTRATIVE = "mqtt.client_attrs", 0x88, 0x98
 BY_SITE = "allow all subscribe_only plants/#\nallow all all plants/${client_attrs.site}/#\nallow user boss all\ndeny all all\n"
@@ -112,6 +112,8 @@ class Uses(Case):
         node.conf = str(path)
         for text, cause in (('mqtt.client_attrs: {a: "${clientid}"}', "only what was authenticated"),
                             ('mqtt.client_attrs: {tenant: $username_domain}', "looks like a placeholder"),
+                            ('mqtt.client_attrs: {tenant: username_domain}', "looks like a placeholder"),
+                            ('mqtt.client_attrs: {Tenant: "${username_domain}"}', "only the name tenant"),
                             ('mqtt.client_attrs: {a: "${jwt.a}${jwt.b}"}', "only one placeholder"),
                             ('listeners.tcp.new.client_attrs: [a]', "must be a map"),
                             ('mqtt.publisher_properties: {a: "${password}"}', "the placeholders are"),
@@ -185,6 +187,26 @@ class Redis(SourceCase):
         self.login(node, "anna@beta", client_id="dev", expect=DENIED)
 
 
+class Sql(SourceCase):
+    kind = Postgres
+
+    def test_a_missing_tenant_column_is_a_fault_of_the_source(self) -> None:
+        for name in ("anna", "bert"):
+            self.store.add(name)
+        self.store.allow("acme", "of-acme")
+        self.store.ask("ALTER TABLE mqtt_user ADD org TEXT; UPDATE mqtt_user SET org = 'acme' WHERE username = 'anna'")
+        node = self.node_with(settings={ATTRS: {"tenant": "${login.org}"}}, user_query="SELECT * FROM mqtt_user WHERE username = ${username}",
+                              acl_query="SELECT permission, action, topic FROM mqtt_acl WHERE username = ${client_attrs.tenant}")
+        self.assertRegex(node.ask("auth", "test", "anna", "--password", "secret"), "(?s)tenant=acme.*of-acme.*Accepted")
+        self.assertRegex(node.ask("auth", "test", "bert", "--password", "secret"), "needs a tenant.*\nRefused")
+        anna = self.login(node, "anna")
+        self.store.ask("ALTER TABLE mqtt_user RENAME org TO company")
+        node.ask("auth", "refresh")
+        until(lambda: "no column org" in node.ask("alarms"), 30, node.log)
+        self.login(node, "anna", expect=UNAVAILABLE)
+        self.assertTrue(may(anna, "of-acme"))
+
+
 class Ldap(SourceCase):
     kind = Directory
 
@@ -222,9 +244,13 @@ class ThreeNodes(VerdictCase):
 
 class Upgrades(VerdictCase):
     def test_clients_wait_until_the_last_node_is_upgraded(self) -> None:
-        nodes = self.cluster(2, each={0: {"listeners.tcp.default.client_attrs": {"tenant": "acme"}}}, start=False)
+        nodes = self.cluster(2, start=False)
         nodes[1].program = released(LAST_RELEASE)
         nodes.start()
+        until(lambda: "upgrade it first" in nodes[0].ask("config", "set", ATTRS, "{tenant: acme}", "--dry-run"), 30, nodes.log)
+        self.assertIn("upgrade it first", nodes[0].ask("acl", "add", "allow", "all", "all", "${client_attrs.site}/#"))
+        nodes[0].configure({**nodes[0].settings, "listeners.tcp.default.client_attrs": {"tenant": "acme"}})
+        nodes[0].ask("reload")
         self.connected(nodes[0], connect={"expect": UNAVAILABLE})
         self.connected(nodes[0], ws=True)
         until(lambda: "attributes_need_upgrade" in nodes[0].ask("alarms"), 30, nodes.log)
@@ -234,6 +260,38 @@ class Upgrades(VerdictCase):
         nodes.start([1])
         until(lambda: "attributes_need_upgrade" not in nodes[0].ask("alarms"), 30, nodes.log)
         self.connected(nodes[0])
+
+    def test_a_node_that_goes_back_admits_nobody_and_the_others_serve(self) -> None:
+        nodes = self.spread({})
+        nodes[2].ask("config", "set", ATTRS, "{tenant: acme}")
+        until(lambda: all("acme" in node.ask("config", "get", ATTRS) for node in nodes), 30, nodes.log)
+        device = self.stored(nodes[0], "dev")
+        device.subscribe("t", qos=1)
+        device.disconnect()
+        self.run_as(nodes[2], released(LAST_RELEASE))
+        until(lambda: "release without histories and client attributes" in nodes.log(), 30, nodes.log)
+        self.assertNotEqual(self.connected(nodes[2], connect={"expect": None}).connack.reason, 0)
+        self.connected(nodes[0], timeout=30).publish("t", qos=1)
+        self.stored(nodes[1], "dev").recv_publish("t")
+
+    def run_as(self, node: Node, program: str | None) -> Node:
+        node.stop()
+        node.program = program
+        node.start()
+        return node
+
+    def test_a_single_node_goes_back_only_without_tenants(self) -> None:
+        node = self.node()
+        node.ask("config", "set", ATTRS, "{tenant: acme}")
+        device = self.stored(node, "dev")
+        device.subscribe("t", qos=1)
+        device.disconnect()
+        self.connected(node).publish("t", qos=1)
+        self.run_as(node, released(LAST_RELEASE)).ask("reload")
+        self.assertNotEqual(self.connected(node, connect={"expect": None}).connack.reason, 0)
+        self.stored(self.run_as(node, None), "dev").recv_publish("t")
+        node.ask("config", "unset", ATTRS)
+        self.connected(self.run_as(node, released(LAST_RELEASE)))
 
     def test_a_tenant_does_not_inherit_a_released_session_with_its_prefix(self) -> None:
         node = self.node(start=False)

@@ -278,3 +278,72 @@ class TurningOn(TenantsCase):
         self.ctl("config", "set", "mqtt.client_attrs", json.dumps(ATTRS))
         self.assertFalse(self.client("acme", "offline").connack.session_present)
         self.assertRegex(self.ctl("config", "unset", "mqtt.client_attrs", "--dry-run"), "old sessions .*: 1\n")
+
+    def test_an_old_session_collects_nothing_and_tenants_end_only_on_purpose(self) -> None:
+        self.nodes = [self.node({**self.settings({}), "mqtt.client_attrs": None})]
+        self.client("acme", "old").subscribe("#", 1)
+        self.client("acme", "writer").publish("before", qos=1)
+        self.ctl("config", "set", "mqtt.client_attrs", json.dumps(ATTRS))
+        until(lambda: not any(row["connected"] for row in self.rows("clients", "list")), WAIT, self.nodes[0].log)
+        self.client("acme2", "writer").publish("secret", qos=1, expect=ANY)
+        self.nodes[0].stop()
+        self.nodes[0].start()
+        self.client("acme2", "writer").publish("secret", qos=1, expect=ANY)
+        for key in ("mqtt.client_attrs", "listeners.tcp.default.client_attrs"):
+            self.assertIn("would lose its tenants", self.ctl("config", "set", key, "{site: a}", status=1))
+        self.assertIn("no longer isolated", self.ctl("config", "set", "mqtt.client_attrs", "{}", "--dry-run"))
+        self.ctl("config", "set", "mqtt.client_attrs", "{}")
+        old = self.client("acme", "old")
+        old.recv_publish("before")
+        old.expect_nothing()
+
+    def test_a_file_cannot_lose_the_key(self) -> None:
+        node = self.node(self.settings({"listeners.ws.default.client_attrs": "{}"}))
+        self.nodes = [node]
+        until(lambda: "tenants_bypassed/ws:default" in node.ask("alarms"), WAIT, node.log)
+        node.configure({**node.settings, "mqtt.client_attrs": None})
+        self.assertIn("would lose its tenants", self.ctl("reload", status=1))
+        node.stop()
+        done = node.cli("foreground")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("would lose its tenants", done.stdout + done.stderr + node.log())
+        node.configure({**node.settings, "mqtt.client_attrs": "{}"})
+        node.start()
+
+
+class Operators(TenantsCase):
+    DEV = "$tenant/acme/dev"
+
+    def test_subscriptions_stay_inside_the_mountpoint(self) -> None:
+        self.nodes = [self.node(self.settings({}))]
+        own, other = self.both("dev").values()
+        for added, deleted in (("#", "tenants/acme/#"), ("tenants/acme/#", "#"), ("$share/g/#", "$share/g/#")):
+            self.ctl("subscriptions", "add", self.DEV, added, "1")
+            other.publish("secret", qos=1, expect=ANY)
+            own.publish("door")
+            own.recv_publish("door")
+            self.ctl("subscriptions", "del", self.DEV, deleted)
+            self.assertEqual(self.rows("subscriptions", "list"), [])
+        self.assertIn("outside the tenant", self.nodes[0].ask("subscriptions", "add", self.DEV, "$SYS/#", "1"))
+
+    def test_why_and_a_new_mountpoint(self) -> None:
+        self.nodes = [self.node(self.settings({}))]
+        device = self.client("acme", "dev")
+        device.subscribe("door", 1)
+        self.assertIn("$tenant/TENANT/dev", self.nodes[0].ask("why", "client", "dev"))
+        self.assertIn("has a mountpoint", self.nodes[0].ask("why", "client", self.DEV, "topic", "door"))
+        change = ("config", "set", "listeners.tcp.default.mountpoint", "t/${client_attrs.tenant}/")
+        self.assertRegex(self.ctl(*change, "--dry-run"), "disconnected: 1\n.*old sessions .*: 1\n")
+        self.ctl(*change)
+        device.expect_disconnect(KICKED)
+        self.assertFalse(self.client("acme", "dev").connack.session_present)
+
+    def test_the_acl_knows_a_full_id_and_rules_the_tenant_of_a_delayed_message(self) -> None:
+        acl = self.write("acl", f"deny client {self.DEV} all door\nallow all all\n".encode())
+        rule = republishing("tenants/+/in", "tenants/${client_attrs.tenant}/out")
+        self.nodes = [self.node(self.settings({"authorization.file": acl, "rule_engine.rules": {"r": rule}}))]
+        own, other = self.both("dev").values()
+        self.assertEqual([client.subscribe("door", expect=False).reasons for client in (own, other)], [[0x87], [0]])
+        own.subscribe("out")
+        own.publish("$delayed/1/in", "x", 1)
+        own.recv_publish("out")
