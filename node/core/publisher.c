@@ -6,22 +6,19 @@
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "proto/base/tenant_id.h"
-#include "proto/mqtt/props.h"
+#include "proto/mqtt/props_write.h"
 
-/* Copies the client's properties, without the user properties that `templates` names. */
-static void client_props_copy(struct buffer *out, struct bytes props, struct bytes templates,
-                              bool drops_response_topic)
+/* The properties that a client may not set. */
+struct reserved_props {
+    struct bytes templates; /* the user properties with these names */
+    bool has_response_topic;
+};
+
+static bool prop_is_reserved(const void *ctx, const struct prop *prop)
 {
-    struct props it;
-    struct prop prop;
-    struct fault fault;
-    props_init(&it, props, PROPS_OF_MESSAGE);
-    for (const uint8_t *from = it.c.p; props_more(&it) && props_next(&it, &prop, &fault); from = it.c.p) {
-        const bool is_dropped = prop.id == PROP_USER ? attrs_find(templates, prop.text).p != NULL
-                                                     : prop.id == PROP_RESPONSE_TOPIC && drops_response_topic;
-        if (!is_dropped)
-            buffer_put(out, bytes_of(from, (size_t)(it.c.p - from)));
-    }
+    const struct reserved_props *reserved = ctx;
+    return prop->id == PROP_USER ? attrs_find(reserved->templates, prop->text).p != NULL
+                                 : prop->id == PROP_RESPONSE_TOPIC && reserved->has_response_topic;
 }
 
 /* A subscriber may treat a control character in a property as a malformed packet (MQTT 5.0, 1.5.4). */
@@ -31,12 +28,8 @@ static void broker_props_add(struct buffer *out, struct bytes templates, const s
     for (struct attr t; attrs_next(&templates, &t);) {
         const struct bytes value =
             placeholders_fill(t.value, PLACEHOLDERS_OF_PUBLISHER, v, text, sizeof text);
-        if (!value.n || !attr_text_is_printable(value) || !attr_value_is_valid(t.name))
-            continue;
-        uint8_t *at = buffer_add(out, 1 + 2 + t.name.n + 2 + value.n);
-        *at++ = PROP_USER;
-        at = bytes_put(be16_put(at, (uint16_t)t.name.n), t.name);
-        bytes_put(be16_put(at, (uint16_t)value.n), value);
+        if (value.n && attr_text_is_printable(value) && attr_value_is_valid(t.name))
+            props_put_user(out, t.name, value);
     }
 }
 
@@ -56,7 +49,8 @@ struct bytes publisher_props(const struct conn *c, struct bytes client_id, struc
     const struct client_values v =
         conn_values(c, client_id, c->credential.is_name_checked ? username : bytes_of(NULL, 0));
     buffer_reset(out);
-    client_props_copy(out, mounted, templates, drops_response_topic);
+    props_put_except(out, mounted, prop_is_reserved,
+                     &(struct reserved_props){templates, drops_response_topic});
     broker_props_add(out, templates, &v);
     return buffer_bytes(out);
 }

@@ -13,7 +13,7 @@
 #include "node/core/refusals.h"
 #include "proto/base/buffer.h"
 #include "proto/base/mem.h"
-#include "proto/mqtt/props.h"
+#include "proto/mqtt/props_write.h"
 
 #define GROUP_PROPERTY    "dead_letter_group"
 #define REASON_PROPERTY   "dead_letter_reason"
@@ -29,14 +29,6 @@ static const char *const failure_names[] = {
     [JOB_TIMED_OUT] = "ack_timeout", [JOB_WORKER_LOST] = "worker_lost", [JOB_WAS_REJECTED] = "rejected"};
 
 /* ---- properties ---- */
-
-static void property_add(struct buffer *props, const char *name, struct bytes value)
-{
-    const struct bytes key = bytes_str(name);
-    uint8_t *at = buffer_add(props, 5 + (size_t)key.n + value.n);
-    *at++ = PROP_USER;
-    bytes_put(be16_put(bytes_put(be16_put(at, (uint16_t)key.n), key), (uint16_t)value.n), value);
-}
 
 /* The job's publisher may have used the same names, so the last of each counts. */
 struct dead_letter dead_letter_read(struct bytes props)
@@ -171,12 +163,12 @@ static bool dead_letter_make(const struct consumer *worker, const struct slot *j
     snprintf(number, sizeof number, "%u", attempts);
     if (m.props.n)
         bytes_put(buffer_add(&props, m.props.n), m.props);
-    property_add(&props, GROUP_PROPERTY, backlog_name(b).group);
-    property_add(&props, REASON_PROPERTY, bytes_str(failure_names[why]));
-    property_add(&props, ATTEMPTS_PROPERTY, bytes_str(number));
+    props_put_user(&props, bytes_str(GROUP_PROPERTY), backlog_name(b).group);
+    props_put_user(&props, bytes_str(REASON_PROPERTY), bytes_str(failure_names[why]));
+    props_put_user(&props, bytes_str(ATTEMPTS_PROPERTY), bytes_str(number));
     const size_t published_n = props.n;
-    property_add(&props, USER_PROPERTY, bytes_str(b->session->username));
-    property_add(&props, WORKER_PROPERTY, bytes_str(worker->client_id));
+    props_put_user(&props, bytes_str(USER_PROPERTY), bytes_str(b->session->username));
+    props_put_user(&props, bytes_str(WORKER_PROPERTY), bytes_str(worker->client_id));
     m.has_expiry = false;
     m.props = bytes_of(props.p, props.n);
     const bool keeps = set && set->dead_letters_max, publishes = set && bytes_str(set->dead_letter_topic).n;

@@ -7,7 +7,7 @@
 #include "node/core/note.h"
 #include "node/core/publish_out.h"
 #include "proto/base/rfc3339.h"
-#include "proto/mqtt/props.h"
+#include "proto/mqtt/props_write.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,8 +15,9 @@
 enum { PROPERTY_POSITION, PROPERTY_TIME, PROPERTY_GAP, PROPERTIES };
 static const char *const property_names[PROPERTIES] = {"history-position", "history-time", "history-gap"};
 
-static bool is_history_property(const struct prop *prop)
+static bool is_history_property(const void *unused, const struct prop *prop)
 {
+    (void)unused;
     for (unsigned i = 0; prop->id == PROP_USER && i < PROPERTIES; i++)
         if (bytes_eq(prop->text, bytes_str(property_names[i])))
             return true;
@@ -25,10 +26,7 @@ static bool is_history_property(const struct prop *prop)
 
 static void history_property_put(struct buffer *props, unsigned which, const char *text)
 {
-    const struct bytes name = bytes_str(property_names[which]), value = bytes_str(text);
-    uint8_t *at = buffer_add(props, 5 + (size_t)name.n + value.n);
-    *at++ = PROP_USER;
-    bytes_put(be16_put(bytes_put(be16_put(at, (uint16_t)name.n), name), (uint16_t)value.n), value);
+    props_put_user(props, bytes_str(property_names[which]), bytes_str(text));
 }
 
 /* The message's properties, with those of the history in place of any that the publisher has set. */
@@ -36,14 +34,8 @@ static struct bytes props_of(const struct history_reader *r, const struct histor
 {
     struct buffer *out = &r->conn->shard->histories->props;
     char text[RFC3339_N];
-    struct props all;
-    struct prop prop;
-    struct fault fault;
     buffer_reset(out);
-    props_init(&all, m->m.props, PROPS_OF_MESSAGE);
-    for (const uint8_t *at = all.c.p; props_more(&all) && props_next(&all, &prop, &fault); at = all.c.p)
-        if (!is_history_property(&prop))
-            buffer_put(out, bytes_of(at, (size_t)(all.c.p - at)));
+    props_put_except(out, m->m.props, is_history_property, NULL);
     snprintf(text, sizeof text, "%" PRIu64, m->position);
     history_property_put(out, PROPERTY_POSITION, text);
     rfc3339_write(text, sizeof text, unix_time_of_ms(m->time_ms), 3, RFC3339_UTC);
