@@ -107,8 +107,10 @@ struct conn_extra {
     struct history_reader *readers; /* see history/reader.h */
     struct qos0_wait *qos0_wait;    /* NULL: no message waits, see session/qos0_wait.h */
     char *attrs;                    /* see access/client_attrs.h; NULL: none; owned */
-    struct uidset renewed;          /* hashes of topics, see retained_renew() in publish.c */
+    struct uidset *renewed;         /* hashes of topics, see retained_renew() in publish.c; may be NULL */
 };
+/* Many idle connections have one, and glibc serves up to 184 bytes from a chunk of 192. */
+_Static_assert(sizeof(struct conn_extra) <= 184, "struct conn_extra needs a larger allocation");
 
 struct conn {
     struct shard *shard;

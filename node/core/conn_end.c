@@ -93,9 +93,12 @@ static struct session *conn_stop(struct conn *c)
     late_forget(c);
     if (c->pace)
         pace_end(c);
-    if (c->extra) {
+    if (c->extra)
         list_del(&c->extra->congested_link);
-        uidset_fini(&c->extra->renewed);
+    if (conn_extra(c)->renewed) {
+        uidset_fini(c->extra->renewed);
+        free(c->extra->renewed);
+        c->extra->renewed = NULL;
     }
     conn_extra_trim(c);
     c->out_held = 0;

@@ -229,7 +229,7 @@ static void publication_store_id(struct conn *c, struct publication *pub)
  * retained message once more. */
 static void retained_renew(struct conn *c, struct publication *pub, const struct match *match)
 {
-    if (pub->m.retain && uidset_has(&conn_extra(c)->renewed, match->hash))
+    if (pub->m.retain && conn_extra(c)->renewed && uidset_has(c->extra->renewed, match->hash))
         retained_publish(c->shard, pub);
 }
 
@@ -278,8 +278,11 @@ publish_acked(struct conn *c, struct publication *pub, const struct match *match
     } else if (session_is_persistent(s)) {
         publication_store_id(c, pub);
     }
-    if (unlikely(topic) && code < RC_UNSPECIFIED_ERROR)
-        uidset_add(&conn_extra_get(c)->renewed, topic);
+    if (unlikely(topic) && code < RC_UNSPECIFIED_ERROR) {
+        if (!conn_extra_get(c)->renewed)
+            c->extra->renewed = mem_zalloc(sizeof *c->extra->renewed);
+        uidset_add(c->extra->renewed, topic);
+    }
     publish_answer(c, pub, PACKET_PUBREC, told);
     return true;
 }
