@@ -138,6 +138,15 @@ class TestOneNode(Asked, ReaderCase):
         self.assertEqual((payloads(ann, 1), payloads(bob, 2)), ([b"t/a"], [b"t/b", b"t/a"]))
         eve.expect_nothing()
 
+    def test_every_history_of_a_topic_must_admit_the_reader(self) -> None:
+        node = self.node({**DEFINED, "histories.closed.topic": "t/a/#", "histories.closed.readers": ["ann"], "histories.inner.topic": "t/a/x"})
+        publisher = self.publisher(node)
+        for topic in ("t/a", "t/a/x", "t/b"):
+            publisher.publish(topic, topic.encode(), 1)
+        ann, bob, nameless = (self.reader(node, username=name) for name in ("ann", "bob", None))
+        self.assertEqual((payloads(ann, 3), payloads(bob, 1), payloads(nameless, 1)), ([b"t/a", b"t/a/x", b"t/b"], [b"t/b"], [b"t/b"]))
+        self.refused(bob, "$history/all/t/a/x", 0x87, "not among the readers")
+
     def test_an_authorization_server_is_asked_about_the_inner_filter(self) -> None:
         self.policy()
         node = self.node(self.keys("allow all publish #\n", {"histories.h.topic": "#", "authorization.no_match": "deny"}))

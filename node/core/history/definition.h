@@ -26,5 +26,7 @@ const struct history_definition *history_definition_find(const struct settings *
 /* The narrowest history that covers a valid filter, and among equals the first by name. NULL: none does. */
 const struct history_definition *history_definition_choose(const struct settings *set, struct bytes filter);
 bool history_definition_has_reader(const struct history_definition *d, const char *username);
+/* Whether a history that covers this topic or filter excludes the user. Then no history may serve it. */
+bool history_definitions_exclude(const struct settings *set, struct bytes filter, const char *username);
 
 #endif

@@ -11,7 +11,7 @@
 
 enum { SUBACK_WAIT_MS = 5000, READ_TIMEOUT_MS = 60000, READ_RETRY_MS = 500 };
 
-static const char not_a_reader[] = "The user is not among the readers of this history";
+static const char not_a_reader[] = "The user is not among the readers of a history that records these topics";
 
 /* ---- pages ---- */
 
@@ -89,10 +89,15 @@ static void on_page(struct shard *sh, void *reader, enum history_result result,
 
 const char *history_reader_denial(const struct history_reader *r)
 {
-    const struct history_definition *d = history_definition_find(r->conn->shard->settings, r->name);
+    const struct settings *set = r->conn->shard->settings;
+    const char *username = r->conn->session->username;
+    const struct history_definition *d = history_definition_find(set, r->name);
     if (!d)
         return "The history is no longer defined";
-    return history_definition_has_reader(d, r->conn->session->username) ? NULL : not_a_reader;
+    return history_definition_has_reader(d, username) &&
+                   !history_definitions_exclude(set, r->query.filter, username)
+               ? NULL
+               : not_a_reader;
 }
 
 static void reader_ask(struct history_reader *r)
@@ -222,7 +227,7 @@ enum reason history_reader_begin(struct conn *c, struct bytes subscribed, const 
     const struct history_definition *d = history_definition_choose(c->shard->settings, f.filter);
     if (!d)
         return reader_refuse(b, RC_TOPIC_FILTER_INVALID, "No history covers this filter");
-    if (!history_definition_has_reader(d, c->session->username))
+    if (history_definitions_exclude(c->shard->settings, f.filter, c->session->username))
         return reader_refuse(b, RC_NOT_AUTHORIZED, not_a_reader);
     struct history_reader *r = reader_find(c, subscribed);
     r = r ? r : reader_new(c, bytes_str(d->name), subscribed, f.filter, b);
