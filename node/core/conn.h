@@ -108,6 +108,7 @@ struct conn_extra {
     struct qos0_wait *qos0_wait;    /* NULL: no message waits, see session/qos0_wait.h */
     char *attrs;                    /* see access/client_attrs.h; NULL: none; owned */
     struct uidset *renewed;         /* hashes of topics, see retained_renew() in publish.c; may be NULL */
+    uint32_t readers_n;
 };
 /* Many idle connections have one, and glibc serves up to 184 bytes from a chunk of 192. */
 _Static_assert(sizeof(struct conn_extra) <= 184, "struct conn_extra needs a larger allocation");

@@ -187,6 +187,10 @@ struct told_subscribe {
     struct subscribe_item *item;
     enum reason code; /* of a refusal; as it comes RC_NOT_AUTHORIZED */
     const char *text; /* likewise; static */
+    bool is_reader; /* a new reader of a history, with its inner filter; a change of the item has no effect */
+};
+struct told_reader_ended {
+    struct session *session;
 };
 struct told_subscribed {
     struct session *session;
@@ -431,7 +435,7 @@ struct told_end {
     X(packet_in) X(packet_out) X(publish_in) X(publish_taken) X(delivered) X(connected) X(disconnected) \
     X(closed)
 #define POINTS_TOLD(X) \
-    X(watched) X(delay_over) X(connect) X(authenticated) X(refused) X(edge_opened) \
+    X(watched) X(reader_ended) X(delay_over) X(connect) X(authenticated) X(refused) X(edge_opened) \
     X(connection_lost) X(authorized) X(subscribed) X(unsubscribed) X(session_created) X(session_resumed) \
     X(session_taken_over) X(session_suspended) X(session_reopened) X(tunnel_opened) X(session_ended) \
     X(command) X(turn) X(tick) X(settings) X(end)

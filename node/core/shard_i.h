@@ -195,7 +195,7 @@ struct node {
     struct hlc hlc;
     struct peers peers;
     struct roster_entry roster[PEERS_MAX]; /* by number, as of the start */
-    uint64_t history_readers[256];         /* see history/reader_count.c; atomic */
+    uint64_t history_readers[1024];        /* see history/reader_count.c; atomic */
 };
 
 #define COUNT(sh, id) ((sh)->counters.v[C_##id]++)

@@ -55,7 +55,7 @@ enum reason filter_judge(const struct session *s, struct bytes text, struct topi
 static struct subscription *subscription_begin(struct session *s, const struct settings *set,
                                                const struct topic_filter *f, const char **text)
 {
-    if (set->subscriptions_max && s->subs_n >= set->subscriptions_max) {
+    if (set->subscriptions_max && session_subscriptions_count(s) >= set->subscriptions_max) {
         *text = "The session has as many subscriptions as are allowed";
         return NULL;
     }
@@ -80,6 +80,12 @@ features_ask(struct session *s, struct subscribe_item *item, const char **text)
         return RC_SUCCESS;
     *text = t.text;
     return t.code;
+}
+
+uint32_t session_subscriptions_count(const struct session *s)
+{
+    return s->subs_n +
+           (unlikely(s->shard->histories != NULL) && s->conn ? conn_extra(s->conn)->readers_n : 0);
 }
 
 /* Would its record be the one that was written last? */

@@ -14,6 +14,9 @@ struct subscribe_item;
 enum reason filter_judge(const struct session *s, struct bytes text, struct topic_filter *f,
                          const char **why);
 
+/* The session's subscriptions, including its readers of histories. */
+uint32_t session_subscriptions_count(const struct session *s);
+
 /* Who allows it; others are the authorization server, and the operator. */
 enum granted_by { GRANTED_BY_RULES, GRANTED_BY_OTHERS };
 /* Both answer the code for SUBACK or UNSUBACK; *text (may be set) says why not. */

@@ -7,6 +7,7 @@
 #include "node/core/deliver.h"
 #include "node/core/pace.h"
 #include "node/core/session/session_tenant.h"
+#include "node/core/subscribe.h"
 #include "node/limits/limits_i.h"
 #include "proto/base/mem.h"
 #include "proto/topic/topic.h"
@@ -41,7 +42,8 @@ static uint64_t kept_subscriptions_of(const struct session *s)
 {
     if (unlikely(s->is_backlog))
         return s->usage->memberships;
-    return s->subs_n > s->usage->memberships ? s->subs_n - s->usage->memberships : 0;
+    const uint32_t all = session_subscriptions_count(s);
+    return all > s->usage->memberships ? all - s->usage->memberships : 0;
 }
 
 static void kept_subscriptions_set(struct session_usage *su, uint64_t now)
@@ -52,7 +54,8 @@ static void kept_subscriptions_set(struct session_usage *su, uint64_t now)
 static void recount(const struct session *s)
 {
     struct session_usage *su = s->usage;
-    counted_set(su, LIMIT_SUBSCRIPTIONS, &su->subscriptions, s->is_backlog ? 0 : s->subs_n);
+    counted_set(su, LIMIT_SUBSCRIPTIONS, &su->subscriptions,
+                s->is_backlog ? 0 : session_subscriptions_count(s));
     counted_set(su, queue_gauge_of(s), &su->queued_bytes, queued_bytes_of(s));
     kept_subscriptions_set(su, kept_subscriptions_of(s));
 }
@@ -307,7 +310,7 @@ static enum answer on_subscribe(struct shard *sh, struct told_subscribe *t)
     struct session *s = t->session;
     struct session_usage *su = usage_get(s);
     struct topic_filter f;
-    if (topic_filter_parse(t->item->filter, 0, &f) != TOPIC_OK || session_sub_of(s, &f))
+    if (topic_filter_parse(t->item->filter, 0, &f) != TOPIC_OK || (!t->is_reader && session_sub_of(s, &f)))
         return ANSWER_GO_ON; /* the core refuses it, or replaces the one that there is */
     recount(s);
     enum limit_scope full = kept_subscriptions_check(s, &f);
@@ -335,6 +338,13 @@ static void on_unsubscribed(struct shard *sh, const struct told_unsubscribed *t)
     if (su->memberships && topic_filter_parse(t->filter, 0, &f) == TOPIC_OK && is_membership(sh, &f))
         su->memberships--;
     recount(t->session);
+}
+
+static void on_reader_ended(struct shard *sh, const struct told_reader_ended *t)
+{
+    (void)sh;
+    if (t->session->usage)
+        recount(t->session);
 }
 
 /* A client may have subscribed to many filters before the first of their backlogs counts. */
@@ -420,6 +430,7 @@ void limits_sessions_listen(struct shard *sh)
     points_on_session_reopened(sh, me, is_on ? on_session_reopened : NULL);
     points_on_subscribe(sh, me, has_subscriptions ? on_subscribe : NULL);
     points_on_unsubscribed(sh, me, has_subscriptions ? on_unsubscribed : NULL);
+    points_on_reader_ended(sh, me, has_subscriptions ? on_reader_ended : NULL);
     points_on_keep_backlog(sh, me, has_subscriptions ? on_keep_backlog : NULL);
     points_on_enqueue(sh, me,
                       limits_has(sh, LIMIT_QUEUED_BYTES) || limits_has(sh, LIMIT_BACKLOG_BYTES) ? on_enqueue

@@ -10,6 +10,7 @@
 #include "node/core/retain/retained_scan.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
+#include "node/core/subscribe.h"
 #include "proto/base/mem.h"
 
 #include <ctype.h>
@@ -138,7 +139,7 @@ static void state_of(const struct shard *sh, const struct session *s, struct exp
     out->inflight_max = s->inflight_max;
     out->dropped = s->dropped;
     out->expiry_s = s->expiry_s;
-    out->subs_n = s->subs_n;
+    out->subs_n = session_subscriptions_count(s);
     if (s->q) {
         out->queued = s->q->queued;
         out->queued_bytes = s->q->queued_bytes;

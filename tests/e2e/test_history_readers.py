@@ -147,6 +147,25 @@ class TestOneNode(Asked, ReaderCase):
         self.assertEqual((payloads(ann, 3), payloads(bob, 1), payloads(nameless, 1)), ([b"t/a", b"t/a/x", b"t/b"], [b"t/b"], [b"t/b"]))
         self.refused(bob, "$history/all/t/a/x", 0x87, "not among the readers")
 
+    def test_readers_count_as_subscriptions(self) -> None:
+        for key in ("mqtt", "limits.user", "limits.tenant"):
+            node = self.node({"histories.h.topic": "#", "mqtt.client_attrs": {"tenant": "acme"}, f"{key}.max_subscriptions": 2})
+            first = self.connected(node, "first", connect={"username": "ann"})
+            second = first if key == "mqtt" else self.connected(node, connect={"username": "ann"})
+            first.subscribe(["t/#", ALL, ALL, "$history/1h/t/#"], expect=[0, 0, 0, 0x97])
+            self.assertIn("with 2 subscriptions", node.ask("why", "client", "$tenant/acme/first"))
+            for subscribed in ("u", "$history/all/u"):
+                self.refused(second, subscribed, 0x97, "subscriptions")
+            first.unsubscribe(ALL)
+            second.subscribe("$history/all/u", expect=[0])
+
+    def test_a_tenant_leaves_readers_to_the_others(self) -> None:
+        node = self.node({"histories.h.topic": "#", "mqtt.client_attrs": {"tenant": "acme"}, "listeners.ws.default.client_attrs": {"tenant": "beta"}})
+        for ws, share in ((False, 128), (True, 64)):
+            for _ in range(share // 32):
+                self.connected(node, ws=ws).subscribe([f"$history/all/t/{n}" for n in range(32)])
+            self.refused(self.connected(node, ws=ws), ALL, 0x97, "The tenant has its share")
+
     def test_an_authorization_server_is_asked_about_the_inner_filter(self) -> None:
         self.policy()
         node = self.node(self.keys("allow all publish #\n", {"histories.h.topic": "#", "authorization.no_match": "deny"}))

@@ -7,6 +7,7 @@
 #include "node/core/history/reader_filter.h"
 #include "node/core/note.h"
 #include "node/core/refusals.h"
+#include "node/core/session/session_tenant.h"
 #include "node/core/subscribe.h"
 
 enum { SUBACK_WAIT_MS = 5000, READ_TIMEOUT_MS = 60000, READ_RETRY_MS = 500 };
@@ -39,6 +40,9 @@ static void reader_free(struct history_reader *r)
     if (r->request)
         history_request_cancel(r->request);
     history_reader_uncount(r->count);
+    r->conn->extra->readers_n--;
+    if (r->conn->session)
+        TELL(r->conn->shard, reader_ended, .session = r->conn->session);
     suback_release(r);
     free(r->page);
     free(r);
@@ -181,21 +185,39 @@ static struct history_reader *reader_find(const struct conn *c, struct bytes sub
     return r;
 }
 
+/* Counts a new reader against all limits, and returns its counter. NULL: *text says which limit refuses it.
+ */
+static uint64_t *reader_admit(struct conn *c, struct bytes name, struct bytes filter, const char **text)
+{
+    const struct bytes tenant = session_tenant(c->session);
+    if (c->settings->subscriptions_max &&
+        session_subscriptions_count(c->session) >= c->settings->subscriptions_max) {
+        *text = "The session has as many subscriptions as are allowed";
+        return NULL;
+    }
+    uint64_t *count = history_reader_count(c->shard->node, name, tenant);
+    if (!count) {
+        *text = tenant.n ? "The tenant has its share of the history's readers on this node"
+                         : "The history has as many readers on this node as are allowed";
+        return NULL;
+    }
+    struct told_subscribe t = {
+        .session = c->session, .item = &(struct subscribe_item){.filter = filter}, .is_reader = true};
+    if (!POINT_IS_ON(c->shard, subscribe) || points_ask_subscribe(c->shard, &t) != ANSWER_REFUSED)
+        return count;
+    history_reader_uncount(count);
+    *text = t.text;
+    return NULL;
+}
+
 /* NULL: a limit refuses it, and b->text says which. */
 static struct history_reader *reader_new(struct conn *c, struct bytes name, struct bytes subscribed,
                                          struct bytes filter, struct suback *b)
 {
     struct histories *all = histories_get(c->shard);
-    uint32_t subscriptions = c->session->subs_n;
-    for (const struct history_reader *r = conn_extra(c)->readers; r; r = r->next)
-        subscriptions++;
-    const bool is_full = c->settings->subscriptions_max && subscriptions >= c->settings->subscriptions_max;
-    uint64_t *count = is_full ? NULL : history_reader_count(c->shard->node, name);
-    if (!count) {
-        b->text = is_full ? "The session has as many subscriptions as are allowed"
-                          : "The history has as many readers on this node as are allowed";
+    uint64_t *count = reader_admit(c, name, filter, &b->text);
+    if (!count)
         return NULL;
-    }
     const struct reader_filter parts = reader_filter_split(subscribed);
     struct history_reader *r = mem_alloc(sizeof *r + name.n + subscribed.n + filter.n);
     uint8_t *text = r->text;
@@ -209,6 +231,7 @@ static struct history_reader *reader_new(struct conn *c, struct bytes name, stru
     r->query.filter = bytes_keep(&text, filter);
     CHECK(!history_from_parse(parts.from, &r->query.from));
     *reader_place(c, NULL) = r;
+    c->extra->readers_n++;
     list_push(&all->readers, &r->link);
     b->awaits_readers = true;
     reader_ask(r);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A counter has a hash of the history's name above its count, and is free while the count is 0. A history may
- * have several. */
+/* From its highest bits down, a counter has a hash of the history's name, a hash of the tenant, and the
+ * count. It is free while the count is 0. A history and a tenant may have several. */
 #include "node/core/history/reader_count.h"
 
 #include "node/core/history/state.h"
 #include "proto/base/hash.h"
 
-enum { COUNT_BITS = 16, COUNT_MASK = (1 << COUNT_BITS) - 1 };
+enum { TENANT_BITS = 22, COUNT_BITS = 10, COUNT_MASK = (1 << COUNT_BITS) - 1 };
 
 static bool counter_try_add(uint64_t *counter, uint64_t hash)
 {
@@ -18,18 +18,21 @@ static bool counter_try_add(uint64_t *counter, uint64_t hash)
     return false;
 }
 
-uint64_t *history_reader_count(struct node *n, struct bytes name)
+uint64_t *history_reader_count(struct node *n, struct bytes name, struct bytes tenant)
 {
-    const uint64_t hash = hash_bytes(name.p, name.n, n->conf.seed) >> COUNT_BITS;
-    uint64_t *own = NULL, readers = 0;
+    const uint64_t history = hash_bytes(name.p, name.n, n->conf.seed) >> (TENANT_BITS + COUNT_BITS);
+    const uint64_t hash = history << TENANT_BITS |
+                          (tenant.n ? hash_bytes(tenant.p, tenant.n, n->conf.seed) >> (64 - TENANT_BITS) : 0);
+    uint64_t *own = NULL, readers = 0, of_tenant = 0;
     for (size_t i = 0; i < array_len(n->history_readers); i++) {
         uint64_t *counter = &n->history_readers[(hash + i) % array_len(n->history_readers)];
         if (!own && counter_try_add(counter, hash))
             own = counter;
         const uint64_t value = __atomic_load_n(counter, __ATOMIC_SEQ_CST);
-        readers += value >> COUNT_BITS == hash ? value & COUNT_MASK : 0;
+        readers += value >> (TENANT_BITS + COUNT_BITS) == history ? value & COUNT_MASK : 0;
+        of_tenant += tenant.n && value >> COUNT_BITS == hash ? value & COUNT_MASK : 0;
     }
-    if (!own || readers <= HISTORY_READERS_MAX)
+    if (!own || readers + of_tenant <= HISTORY_READERS_MAX)
         return own;
     history_reader_uncount(own);
     return NULL;
