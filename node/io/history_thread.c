@@ -77,10 +77,10 @@ static void on_scan(void *thread, struct history_job *job)
     CHECK(pool_push(t->pool, &queued->base));
 }
 
-static void on_usage(void *thread, uint64_t *used, uint64_t *max)
+static void on_usage(void *thread, bool is_local, uint64_t *used, uint64_t *max)
 {
     const struct history_thread_conf *conf = &((const struct history_thread *)thread)->conf;
-    if (conf->replication) {
+    if (!is_local) {
         struct replication_status status;
         conf->replication->status(conf->replication->ctx, &status);
         *used = status.file.used_bytes;

@@ -99,7 +99,7 @@ struct partition_outage survey_outage(const struct survey *s)
     if (is_upgrading(s))
         return (struct partition_outage){.has_no_groups = true, .is_upgrading = true};
     if (!s->is_founded && is_alone)
-        return (struct partition_outage){.is_local = all, .has_no_groups = true};
+        return (struct partition_outage){.is_local = all, .has_no_groups = true, .is_alone = true};
     if (s->up_ms < SURVEY_MEET_MS && !is_alone)
         return out;
     if (!s->is_founded)

@@ -16,7 +16,7 @@ static void on_history(void *ctx, const struct history_info *h)
 {
     const struct history_search *s = ctx;
     if (h->state != HISTORY_STATE_OPENING && h->state != HISTORY_STATE_OLD_MEMBERS &&
-        topic_match(h->topic, s->query->topic))
+        h->state != HISTORY_STATE_NO_LEADER && topic_match(h->topic, s->query->topic))
         json_push(s->rows, json_pack("{so}", "name", json_of_bytes(h->name)));
 }
 

@@ -70,13 +70,18 @@ static const struct alarm_help history_alarms[] = {
             "Histories",
             "history_unavailable/NAME",
             LEVEL_WARNING,
-            "A history records nothing, because a member of the cluster runs a release without histories.",
-            "Find that node with `covey ctl nodes`, and upgrade it.",
+            "A history cannot be read: it has no leader or is not open yet, or a member runs a release "
+            "without histories.",
+            "`covey ctl nodes` shows the members. Start those that are down, and upgrade those of an earlier "
+            "release.",
         },
     {0},
 };
 
-static void state_alarm_check(struct alarms *a, uint64_t wall_ms, const char *name, int64_t state)
+enum { FAILOVER_TICKS = 5 }; /* an ordinary failover or start takes less, and raises no alarm */
+
+static void state_alarm_check(struct alarms *a, uint64_t wall_ms, const char *name, int64_t state,
+                              int64_t ticks)
 {
     if (state == HISTORY_STATE_UNDEFINED)
         alarm_on(a, wall_ms, &history_alarms[ALARM_HISTORY_DEFINITION], name,
@@ -87,6 +92,9 @@ static void state_alarm_check(struct alarms *a, uint64_t wall_ms, const char *na
     else if (state == HISTORY_STATE_OLD_MEMBERS)
         alarm_on(a, wall_ms, &history_alarms[ALARM_HISTORY_UNAVAILABLE], name,
                  "The history records nothing until all nodes are upgraded");
+    else if (state != HISTORY_STATE_RECORDING && ticks >= FAILOVER_TICKS)
+        alarm_on(a, wall_ms, &history_alarms[ALARM_HISTORY_UNAVAILABLE], name,
+                 "The history has no leader, or is not open yet");
 }
 
 /* The module's state is the rows of the last tick. A history's state counts when two ticks have seen it,
@@ -99,9 +107,12 @@ static void history_alarms_check(struct admin_env *env, uint64_t wall_ms)
         if (json_bool(row, "trimmed", false))
             alarm_on(&env->alarms, wall_ms, &history_alarms[ALARM_HISTORY_TRIMMED], name,
                      "The history deletes messages early, because the store is nearly full");
-        if (json_equal(json_object_get(row, "state"),
-                       json_object_get(json_object_get(before, name), "state")))
-            state_alarm_check(&env->alarms, wall_ms, name, json_int(row, "state", 0));
+        const json_t *last = json_object_get(before, name);
+        if (!json_equal(json_object_get(row, "state"), json_object_get(last, "state")))
+            continue;
+        const int64_t ticks = json_int(last, "ticks", 0) + 1;
+        json_put(row, "ticks", json_integer(ticks));
+        state_alarm_check(&env->alarms, wall_ms, name, json_int(row, "state", 0), ticks);
     }
     json_decref(before);
     module_state_set(env, &history_module, rows);

@@ -24,6 +24,8 @@ static void on_history(void *rows, const struct history_info *h)
 {
     json_t *row = row_get(rows, h->name);
     json_put(row, "state", json_integer(h->state));
+    if (h->state == HISTORY_STATE_NO_LEADER)
+        return;
     json_put(row, "topic", json_of_bytes(h->topic));
     json_put(row, "max_age", json_of_u64(h->age_ms_max / 1000));
     json_put(row, "max_bytes", json_of_u64(h->bytes_max));

@@ -3,6 +3,7 @@
 
 #include "node/core/history/reader.h"
 #include "node/core/history/retention.h"
+#include "node/core/partition/message.h"
 
 enum { TRIMMED_MS = 60000, UNANSWERED_MS = 5000 };
 
@@ -56,7 +57,11 @@ void histories_each(struct shard *sh, void (*fn)(void *ctx, const struct history
     for (uint32_t i = 0; i < sh->settings->histories_n; i++) {
         const struct history_definition *d = &sh->settings->histories[i];
         struct partition *p;
-        if (history_belongs_here(sh, bytes_str(d->name), &p) && !history_find(sh, p, bytes_str(d->name)))
+        const bool is_here = history_belongs_here(sh, bytes_str(d->name), &p);
+        if (!is_here && sh->number == 0 && !histories_are_local(sh) &&
+            leader_link(sh, history_place(sh, bytes_str(d->name))) == LINKS)
+            fn(ctx, &(struct history_info){.name = bytes_str(d->name), .state = HISTORY_STATE_NO_LEADER});
+        if (is_here && !history_find(sh, p, bytes_str(d->name)))
             fn(ctx, &(struct history_info){.name = bytes_str(d->name),
                                            .topic = bytes_str(d->topic),
                                            .state = members_lack_histories(sh) ? HISTORY_STATE_OLD_MEMBERS

@@ -4,7 +4,7 @@
 
 /* Histories and their readers, for operators. A history is in one shard of one node, and its MQTT readers are
  * where their connections are. The functions run on the shard's thread, and the views last while the callback
- * does. No shard lists a history whose partition has no leader. */
+ * does. Shard 0 of each node lists the defined histories that have no leader. */
 
 #include "proto/base/bytes.h"
 
@@ -15,6 +15,7 @@ enum history_state {
     HISTORY_STATE_RECORDING,
     HISTORY_STATE_OPENING,       /* it waits for its first commit, or for imports */
     HISTORY_STATE_OLD_MEMBERS,   /* it is not opened while a member runs a release without histories */
+    HISTORY_STATE_NO_LEADER,     /* this node reaches none; the info has only the name */
     HISTORY_STATE_UNDEFINED,     /* it has no definition, and records with its stored limits */
     HISTORY_STATE_TOPIC_DIFFERS, /* its definition has another topic, and it records the stored one */
 };

@@ -96,6 +96,8 @@ static struct history *history_open(struct shard *sh, struct partition *p, const
     struct history *h =
         history_new(s, (struct record_history){d->age_ms_max, d->bytes_max, history_clock(sh)});
     persist_session(s);
+    if (!p && sh->partitions)
+        sh->partitions->has_local_sessions = true;
     LOG(sh->node->conf.log, LOG_NOTICE, "history opened name=%s", d->name);
     return h;
 }

@@ -22,8 +22,8 @@ struct history_ops {
     void *ctx;
     /* Runs the scan on another thread, and mails the job to history_on_scanned(). */
     void (*scan)(void *ctx, struct history_job *job);
-    /* Of the store that has the histories: its bytes in use, and how many it can have before it refuses. */
-    void (*usage)(void *ctx, uint64_t *used, uint64_t *max);
+    /* Of the local or the replicated store: its bytes in use, and how many it can have before it refuses. */
+    void (*usage)(void *ctx, bool is_local, uint64_t *used, uint64_t *max);
 };
 
 enum { HISTORY_JOBS_MAX = 16 }; /* of one shard at a time */

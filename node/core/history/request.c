@@ -41,7 +41,7 @@ const char *history_result_text(enum history_result result)
 static bool leader_lacks_histories(const struct history_request *r)
 {
     const struct shard *sh = r->shard;
-    const uint32_t peer = sh->partitions ? leader_link(sh, r->place) : LINKS;
+    const uint32_t peer = histories_are_local(sh) ? LINKS : leader_link(sh, r->place);
     return peer != LINKS && !(sh->partitions->links[peer].features & RPC_FEATURE_HISTORIES);
 }
 
@@ -49,12 +49,13 @@ static void request_try(struct history_request *r)
 {
     struct shard *sh = r->shard;
     const struct history_query *q = &r->query;
-    const uint32_t peer = sh->partitions ? leader_link(sh, r->place) : LINK_SELF;
+    r->place = history_place(sh, r->name);
+    const uint32_t peer = histories_are_local(sh) ? LINK_SELF : leader_link(sh, r->place);
     uint32_t *replays = &sh->histories->requests.replays[r->place];
     if (r->is_paused || peer == LINKS || leader_lacks_histories(r) || (!q->waits && *replays >= REPLAYS_MAX))
         return;
     *replays += !q->waits;
-    if (sh->partitions) {
+    if (!histories_are_local(sh)) {
         r->lead = leadership_known(sh, r->place);
         r->generation = sh->partitions->links[peer].generation;
     }
@@ -92,7 +93,6 @@ static struct history_request *request_start(const struct history_request *like,
     *r = *like;
     r->name = bytes_keep(&text, like->name.n <= HISTORY_NAME_MAX ? like->name : bytes_str(""));
     r->query.filter = bytes_keep(&text, like->query.filter);
-    r->place = history_place(r->shard, r->name);
     r->deadline_ms = r->shard->now_ms + timeout_ms;
     list_push(&histories_get(r->shard)->requests.unsent, &r->link);
     request_try(r);
@@ -151,8 +151,8 @@ void history_on_page(struct shard *sh, const struct shard_message *m)
 static bool request_may_be_lost(const struct history_request *r)
 {
     const struct partitions *all = r->shard->partitions;
-    return all && (!leadership_eq(&all->leaders[r->place].lead, &r->lead) ||
-                   all->links[r->end.peer].generation != r->generation);
+    return !histories_are_local(r->shard) && (!leadership_eq(&all->leaders[r->place].lead, &r->lead) ||
+                                              all->links[r->end.peer].generation != r->generation);
 }
 
 /* Ends the requests that are overdue at this time, and sends those again that may be lost. */

@@ -107,7 +107,7 @@ void histories_retain(struct shard *sh)
     if (is_due)
         all->look_ms = sh->now_ms + RETENTION_MS;
     if (is_due && ops)
-        ops->usage(ops->ctx, &used, &max);
+        ops->usage(ops->ctx, histories_are_local(sh), &used, &max);
     list_each (l, &all->all) {
         struct history *h = container_of(l, struct history, link);
         if (!history_is_running(h))

@@ -52,22 +52,27 @@ struct bytes history_topic(const struct history *h)
     return h->session->subs_n ? route_filter(h->session->subs[0]->route) : bytes_str("");
 }
 
+bool histories_are_local(const struct shard *sh)
+{
+    return !sh->partitions || sh->partitions->outage.is_alone;
+}
+
 uint32_t history_place(const struct shard *sh, struct bytes name)
 {
     uint8_t id[HISTORY_ID_MAX];
-    return (sh->partitions ? node_partition : node_home)(sh->node, history_id_put(id, name));
+    return (histories_are_local(sh) ? node_home : node_partition)(sh->node, history_id_put(id, name));
 }
 
 bool history_belongs_here(const struct shard *sh, struct bytes name, struct partition **p)
 {
     const uint32_t place = history_place(sh, name);
-    *p = sh->partitions ? sh->partitions->led[place] : NULL;
-    return sh->partitions ? *p && (*p)->failure == OK : place == sh->number;
+    *p = histories_are_local(sh) ? NULL : sh->partitions->led[place];
+    return histories_are_local(sh) ? place == sh->number : *p && (*p)->failure == OK;
 }
 
 bool history_is_running(const struct history *h)
 {
     const struct session *s = h->session;
     return s->partition ? !session_is_inactive(s) && session_partition(s)->failure == OK
-                        : !s->shard->partitions;
+                        : histories_are_local(s->shard);
 }

@@ -63,9 +63,11 @@ struct bytes history_id_put(uint8_t out[HISTORY_ID_MAX], struct bytes name);
 struct bytes history_name(const struct history *h);
 /* Empty while an import has yet to bring the subscription. */
 struct bytes history_topic(const struct history *h);
-/* The partition of the history with this name, or on a single node its shard. */
+/* Whether histories are local sessions: on a single node, and in a new cluster until its first join. */
+bool histories_are_local(const struct shard *sh);
+/* The partition of the history with this name, or the shard of a local one. */
 uint32_t history_place(const struct shard *sh, struct bytes name);
-/* Whether this shard is to run that history. *p is its partition, or NULL on a single node. */
+/* Whether this shard is to run that history. *p is its partition, or NULL for a local one. */
 bool history_belongs_here(const struct shard *sh, struct bytes name, struct partition **p);
 /* False while its partition loads or closes, and for a local history that waits for its import. */
 bool history_is_running(const struct history *h);

@@ -75,6 +75,7 @@ struct partition_outage {
     uint64_t
         is_unknown;     /* as spills, but only for messages: nobody can tell this node who subscribes there */
     bool has_no_groups; /* none was ever founded, so none can have a subscriber */
+    bool is_alone;      /* has_no_groups, and the node neither has nor expects another member */
     bool is_upgrading;  /* nodes of an older release are members: persistent clients are refused */
     uint32_t disk_wait_ms; /* see peers_disk_wait_ms() */
 };
@@ -82,8 +83,8 @@ struct partition_outage {
 static inline bool partition_outage_eq(const struct partition_outage *a, const struct partition_outage *b)
 {
     return a->spills == b->spills && a->is_local == b->is_local && a->is_unknown == b->is_unknown &&
-           a->has_no_groups == b->has_no_groups && a->is_upgrading == b->is_upgrading &&
-           a->disk_wait_ms == b->disk_wait_ms;
+           a->has_no_groups == b->has_no_groups && a->is_alone == b->is_alone &&
+           a->is_upgrading == b->is_upgrading && a->disk_wait_ms == b->disk_wait_ms;
 }
 
 /* ---- links ---- */
