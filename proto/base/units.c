@@ -16,8 +16,8 @@ struct unit {
 /* The printers use the leading units of each table. */
 enum { DURATION_UNITS_PRINTED = 6, SIZE_UNITS_PRINTED = 5, FRACTION_DIGITS_MAX = 3 };
 static const struct unit duration_units[] = {
-    {"d", 86400000000}, {"h", 3600000000}, {"m", 60000000},   {"s", 1000000},
-    {"ms", 1000},       {"us", 1},         {"min", 60000000}, {"sec", 1000000},
+    {"d", 86400000000}, {"h", 3600000000}, {"m", 60000000},  {"s", 1000000},      {"ms", 1000},
+    {"us", 1},          {"min", 60000000}, {"sec", 1000000}, {"w", 604800000000},
 };
 static const struct unit size_units[] = {
     {"TB", 1ull << 40},  {"GB", 1ull << 30},  {"MB", 1ull << 20},  {"KB", 1ull << 10},  {"B", 1},

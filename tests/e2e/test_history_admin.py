@@ -112,7 +112,7 @@ class OneNode(HistoryCase):
         self.assertEqual((text["qos"], text["properties"]["user_properties"]), (2, [{"key": "unit", "value": "C"}]))
         self.assertEqual((binary["payload_encoding"], base64.b64decode(binary["payload"])), ("base64", b"\0\xff"))
         self.assertEqual(self.ok(node, "ctl", "history", "read", "t/a b"), text["time"] + ' t/a\\x20b two\\x0alines "\\x1b\n')
-        self.assertEqual(recorded(node, "t/x", "--from", "1h", "--until", f"@{rows[4]['position']}"), rows[:5])
+        self.assertEqual(recorded(node, "t/x", "--from", "1w", "--until", f"@{rows[4]['position']}"), rows[:5])
         self.assertEqual(recorded(node, "t/x", "--from", rows[99]["time"]), [row for row in rows if row["time"] >= rows[99]["time"]])
         self.assertEqual(recorded(node, "t/x", "--every", "1ms"), [row for i, row in enumerate(rows) if not i or row["time"] != rows[i - 1]["time"]])
         self.assertEqual((recorded(node, "t/x", "--limit", "7"), node.ask("history", "read", "t/x", "--until", "1h")), (rows[:7], ""))
