@@ -4,6 +4,7 @@
 #include "node/admin/kit/json.h"
 #include "node/admin/settings/cost_count.h"
 #include "node/bridge/conf.h"
+#include "node/core/history/definition.h"
 #include "node/io/io.h"
 #include "proto/base/check.h"
 
@@ -221,12 +222,31 @@ static json_t *groups_expiring(const struct config *now, const struct config *ne
     return names;
 }
 
+static json_t *histories_changed(const struct config *now, const struct config *next)
+{
+    const struct settings before = {.histories = now->history_definitions, .histories_n = now->histories_n};
+    json_t *limits = json_object(), *hidden = json_object();
+    for (uint32_t i = 0; i < next->histories_n; i++) {
+        const struct history_definition *d = &next->history_definitions[i];
+        const struct history_definition *old = history_definition_find(&before, bytes_str(d->name));
+        if (!old || d->age_ms_max < old->age_ms_max || d->bytes_max < old->bytes_max)
+            json_put(limits, d->name,
+                     json_pack("{so so}", "age_ms", json_of_u64(d->age_ms_max), "bytes",
+                               json_of_u64(d->bytes_max)));
+        for (uint32_t k = 0; !old && k < before.histories_n; k++)
+            if (history_definition_hides(d, &before.histories[k]))
+                json_put(hidden, before.histories[k].name, json_true());
+    }
+    return json_pack("{so so}", "limits", limits, "hidden", hidden);
+}
+
 static json_t *losses_between(const struct config *now, const struct config *next)
 {
     json_t *listeners = json_object();
     for (const struct config_listener *l = now->listeners; l < now->listeners + now->listeners_n; l++)
         json_put(listeners, l->id, listener_losses(now, next, l));
-    return json_pack("{so so so so so so so sb}", "listeners", listeners, "user_sources",
+    return json_pack("{so so so so so so so so sb}", "listeners", listeners, "histories",
+                     histories_changed(now, next), "user_sources",
                      members_lost(now->user_sources, next->user_sources, source_has_users), "bridges",
                      members_lost(now->bridges, next->bridges, bridge_is_enabled), "groups",
                      members_lost(now->shared_groups, next->shared_groups, is_there), "discarding_bridges",

@@ -29,6 +29,11 @@ export function history({ browser }) {
       for (let n = 0; n < READINGS; n += 25) await Promise.all(Array.from({ length: 25 }, (_, i) => send(reading(n + i))));
       const row = page.locator("tr[data-row='hall']");
       await row.getByTestId("change").click();
+      await page.locator("#history-age").fill("1s");
+      await page.getByTestId("history-save").click();
+      await page.getByTestId("cost").getByText("deleted sooner").waitFor();
+      await page.locator(".el-message-box").getByRole("button", { name: "Cancel" }).click();
+      await page.locator(".el-message-box").waitFor({ state: "hidden" });
       await page.locator("#history-age").fill("30d");
       await page.getByTestId("history-save").click();
       for (const text of ["/ 30 d", "1,501"]) await row.getByText(text).waitFor();

@@ -13,6 +13,7 @@ from machines import Machines
 from partitions import local_sessions
 from test_api_roles import key_of
 from test_backup import UNBOUNDED, BackupCase, figures
+from test_ctl_listings import at_terminal
 
 Row = dict[str, Any]
 
@@ -101,6 +102,34 @@ class OneNode(HistoryCase):
         self.assertEqual(self.ok(node, "ctl", "history", "delete", "plant", "--yes"), "ok\n")
         self.assertEqual(rows_of(node.ask("history", "list"))[0]["data"], [])
         self.recording(node, 1)
+
+    def test_limits_need_units_and_a_filter_has_one_history(self) -> None:
+        node = self.node()
+        before = self.recording(node, 3)
+        for words, why in (("history set plant --max-age 30", "max_age: needs its unit"), ("history set plant --max-age 1.5", "needs its unit"),
+                           ("history create u u --max-bytes 5000", "max_bytes: needs its unit"),
+                           ('config set histories.plant {"topic":"t/#","max_age":30}', "needs its unit"),
+                           ('config set histories.plant {"topic":"u"}', "cannot change: this one records t/#"),
+                           ("history create a t/#", "the same filter"), ('config set histories.z {"topic":"t/#"}', "the same filter")):
+            self.assertIn(why, node.ask(*words.split()), words)
+        self.goes_on(node, before)
+        self.done(node, "config", "unset", "histories.plant")
+        self.assertIn("cannot change", node.ask("config", "set", "histories.plant", "{topic: u}"))
+        node.configure({**node.settings, "histories.filed.topic": "u", "histories.filed.max_age": 30})
+        self.assertIn("histories.filed.max_age: needs its unit", node.ask("reload"))
+
+    def test_a_terminal_is_asked_before_the_past_is_lost(self) -> None:
+        node = self.node()
+        before = self.recording(node, 3)
+        sooner, hidden = "Cost: messages of the history plant that are deleted sooner, possibly at once: 3", "the past of the history plant"
+        for words, cost in (("history set plant --max-age 30s", sooner), ("history set plant --max-bytes=1KB", sooner),
+                            ('config set histories.plant {"topic":"t/#","max_age":"1d"}', sooner),
+                            ("history create z t/x", hidden), ("history create a +/x", hidden)):
+            self.assertIn(cost, node.ask(*words.split(), "--dry-run"), words)
+            self.assertRegex(at_terminal(node, words, "n\n")[1], f"(?s){cost}.*Nothing was changed")
+        self.assertEqual((recorded(node, "t/x"), shown(node)["max_age"]), (before, 7 * 86400))
+        for words in ("set plant --max-age 2w", "create a #", "create b u/+", "create z +/x", "set plant --max-age 1d --yes"):
+            self.assertEqual(at_terminal(node, f"history {words}"), (0, "ok\n"), words)
 
     def test_messages_are_read_by_filter_time_and_position(self) -> None:
         node = self.api_node()
@@ -231,6 +260,7 @@ class ThreeNodes(HistoryCase):
         leader = [nodes.name(i) for i in range(3)].index(until(lambda: shown(nodes[0]).get("node"), 30, nodes.log))
         one, other = (nodes[i] for i in range(3) if i != leader)
         self.assertEqual(shown(one)["active_readers"], 3)
+        self.assertIn("possibly at once: 3", one.ask("history", "set", "plant", "--max-age", "1h", "--dry-run"))
         self.assertIn("1 histories with 0 messages", self.ok(one, "ctl", "backup", self.path, "--no-history"))
         os.remove(self.path)
         self.ok(one, "ctl", "backup", self.path)

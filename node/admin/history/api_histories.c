@@ -64,16 +64,16 @@ API_SHAPE(history_shape, "history", API_HAS("name", STRING, "Its name"),
           API_MAY_OF("not_in_force", ARRAY, setting_status_shape,
                      "After a change: the running nodes that do not follow it"));
 
-#define HISTORY_BODY_FIELDS                                                                \
-    API_MAY("max_age", STRING_OR_INT, "A duration, or seconds; 7d at first"),              \
-        API_MAY("max_bytes", STRING_OR_INT, "A size, or bytes; 1GB at first"),             \
-        {.name = "qos",                                                                    \
-         .type = API_INT,                                                                  \
-         .max = 2,                                                                         \
-         .help = "0: no publisher waits for the history; 2 at first"},                     \
-    {                                                                                      \
-        .name = "readers", .type = API_ARRAY, .flags = API_NULLABLE,                       \
-        .help = "The only usernames that may read it by MQTT; null: the ACL alone decides" \
+#define HISTORY_BODY_FIELDS                                                                                \
+    API_MAY("max_age", STRING_OR_INT, "A duration with its unit, or an integer of seconds; 7d at first"),  \
+        API_MAY("max_bytes", STRING_OR_INT, "A size with its unit, or an integer of bytes; 1GB at first"), \
+        {.name = "qos",                                                                                    \
+         .type = API_INT,                                                                                  \
+         .max = 2,                                                                                         \
+         .help = "0: no publisher waits for the history; 2 at first"},                                     \
+    {                                                                                                      \
+        .name = "readers", .type = API_ARRAY, .flags = API_NULLABLE,                                       \
+        .help = "The only usernames that may read it by MQTT; null: the ACL alone decides"                 \
     }
 
 API_SHAPE(history_new_body, "history_new", API_HAS("name", STRING, "Letters, digits, _ and -"),
@@ -86,6 +86,12 @@ static const struct api_field histories_query[] = {
     ORDER_FIELDS("name|topic|status|messages|bytes|oldest_age|active_readers", "the name or topic"),
     API_MAY("name", STRING, "Only this history"),
     API_MAY("topic", STRING, "Only the history that a reader of this topic or filter gets"),
+    {0},
+};
+
+static const struct api_field history_change_query[] = {
+    API_MAY("dry_run", BOOL,
+            "true: change nothing, and answer as a dry run of PUT /cluster_settings/{key} does"),
     {0},
 };
 
@@ -105,6 +111,7 @@ const struct api_route api_routes_histories[] = {
      .path = "/histories",
      .role = API_ADMIN,
      .run = history_route_create,
+     .query = history_change_query,
      .body = &history_new_body,
      .body_form = API_ONE,
      .answer = API_ONE,
@@ -128,6 +135,7 @@ const struct api_route api_routes_histories[] = {
      .path = "/histories/{name}",
      .role = API_ADMIN,
      .run = history_route_set,
+     .query = history_change_query,
      .body = &history_change_body,
      .body_form = API_ONE,
      .answer = API_ONE,

@@ -53,6 +53,8 @@ static struct api_call *inner_call(struct api_call *c, enum api_method method, c
     inner->params = params;
     inner->who = c->who;
     inner->body = body;
+    if (method == API_PUT && json_bool(c->query, "dry_run", false))
+        json_put(inner->query, "dry_run", json_true());
     h->is_calling = true;
     fan_run(inner, on_inner_answer, c);
     c->is_waiting = h->is_calling;
@@ -98,8 +100,6 @@ static bool step_check_known(struct api_call *c, struct history_change *h)
     else if (has_origin(h, "config"))
         api_fail(c, 400, "UPDATE_FAILED",
                  "The configuration file defines this history. Change or remove it there, and reload.");
-    else if (has_other_topic(c, h))
-        api_fail(c, 400, "UPDATE_FAILED", "The topic of a history cannot change. Create another history.");
     else if (has_origin(h, "missing") && c->route->method == API_PUT)
         api_fail(c, 400, "UPDATE_FAILED",
                  "This history has no definition. Create it again with the same topic.");
@@ -119,11 +119,20 @@ static json_t *section_before(const struct api_call *c, const struct history_cha
     return section ? section : json_object();
 }
 
+/* The API counts in seconds and bytes, and the setting takes no limit without its unit. */
+static void unit_append(json_t *section, const char *key, const char *unit)
+{
+    if (json_is_integer(json_object_get(section, key)))
+        json_put(section, key, json_sprintf("%lld%s", (long long)json_int(section, key, 0), unit));
+}
+
 static bool step_define(struct api_call *c, struct history_change *h)
 {
     json_t *section = section_before(c, h);
     json_object_update(section, c->body);
     json_object_del(section, "name");
+    unit_append(section, "max_age", "s");
+    unit_append(section, "max_bytes", "B");
     if (json_is_null(json_object_get(section, "readers")))
         json_object_del(section, "readers");
     h->setting = inner_call(c, API_PUT, "/cluster_settings/{}", h->key, json_pack("{so}", "value", section));
@@ -143,7 +152,7 @@ static bool step_check_setting(struct api_call *c, struct history_change *h)
         return true;
     c->changes = json_incref(h->setting->changes);
     c->is_replicated = h->setting->is_replicated;
-    if (h->setting->status != 200)
+    if (h->setting->status != 200 || json_bool(h->setting->answer, "dry_run", false))
         api_reply(c, h->setting->status, json_incref(h->setting->answer));
     return true;
 }

@@ -38,6 +38,11 @@ static json_t *usernames_of(const char *text)
     return names;
 }
 
+static uint32_t options_end(const struct call *c)
+{
+    return c->args_n - call_is_dry_run(c);
+}
+
 /* Reads the option at c->args[*at], with its value behind "=" or in the next word. */
 static void option_take(struct call *c, const struct history_option *o, uint32_t *at, json_t *fields)
 {
@@ -49,7 +54,7 @@ static void option_take(struct call *c, const struct history_option *o, uint32_t
         call_failf(c, "Usage: history %s %s", c->command->verb, c->command->args);
     else if (!o->value_of)
         json_put(fields, o->field, json_true());
-    else if (word[name.n] || *at < c->args_n)
+    else if (word[name.n] || *at < options_end(c))
         json_put(fields, o->field, o->value_of(word[name.n] ? word + name.n + 1 : c->args[(*at)++]));
     else
         call_failf(c, "%s needs a value.", o->word);
@@ -62,7 +67,7 @@ static json_t *options_parse(struct call *c, const struct history_option *option
     for (uint32_t i = 0; i < c->args_n && !c->status; i++)
         if (!utf8_is_valid(bytes_str(c->args[i])))
             call_fail(c, "The arguments must be UTF-8.");
-    while (at < c->args_n && !c->status)
+    while (at < options_end(c) && !c->status)
         option_take(c, options, &at, fields);
     if (!c->status)
         return fields;
@@ -80,13 +85,20 @@ static bool flag_take(json_t *fields, const char *name)
 static json_t *definition_parse(struct call *c, uint32_t at)
 {
     static const struct history_option options[] = {
-        {"--max-age", "max_age", number_of},  {"--max-bytes", "max_bytes", number_of},
-        {"--qos", "qos", number_of},          {"--readers", "readers", usernames_of},
-        {"--any-reader", "any_reader", NULL}, {0}};
+        {"--max-age", "max_age", json_of_str}, {"--max-bytes", "max_bytes", json_of_str},
+        {"--qos", "qos", number_of},           {"--readers", "readers", usernames_of},
+        {"--any-reader", "any_reader", NULL},  {0}};
     json_t *body = options_parse(c, options, at);
     if (body && flag_take(body, "any_reader") && !json_object_get(body, "readers"))
         json_put(body, "readers", json_null());
     return body;
+}
+
+static void dry_run_request(struct call *c, enum api_method method, const char *path, const char *name,
+                            json_t *body)
+{
+    API_REQUEST(c, method, path, .params = {name}, .query = json_pack("{sb}", "dry_run", true), .body = body,
+                .put = setting_dry_run_put);
 }
 
 static void ctl_history_create(struct call *c)
@@ -96,13 +108,18 @@ static void ctl_history_create(struct call *c)
         return;
     json_put(body, "name", json_of_str(c->args[0]));
     json_put(body, "topic", json_of_str(c->args[1]));
-    api_request_named(c, API_POST, "/histories", body, setting_outcome_put);
+    if (call_is_dry_run(c))
+        dry_run_request(c, API_POST, "/histories", NULL, body);
+    else
+        api_request_named(c, API_POST, "/histories", body, setting_outcome_put);
 }
 
 static void ctl_history_set(struct call *c)
 {
     json_t *body = definition_parse(c, 1);
-    if (body)
+    if (body && call_is_dry_run(c))
+        dry_run_request(c, API_PUT, "/histories/{name}", c->args[0], body);
+    else if (body)
         api_request_named(c, API_PUT, "/histories/{}", body, setting_outcome_put);
 }
 
@@ -237,12 +254,12 @@ const struct command commands_history[] = {
     {"history", "list", "", "List the histories, with their sizes and readers", 0, 0, COMMAND_LOOKS,
      ctl_history_get},
     {"history", "show", "<name>", "Show one history, with its limits", 1, 1, COMMAND_LOOKS, ctl_history_get},
-    {"history", "create", "<name> <filter> " DEFINITION_OPTIONS,
-     "Record the messages of a topic filter, by default for 7d and up to 1GB", 2, 10,
-     COMMAND_CHANGES | COMMAND_REPLICATES, ctl_history_create},
-    {"history", "set", "<name> " DEFINITION_OPTIONS " [--any-reader]",
-     "Change a history; a lower limit deletes its oldest messages", 2, 10,
-     COMMAND_CHANGES | COMMAND_REPLICATES, ctl_history_set},
+    {"history", "create", "<name> <filter> " DEFINITION_OPTIONS " [--dry-run] [--yes]",
+     "Record the messages of a topic filter, by default for 7d and up to 1GB", 2, 11,
+     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, ctl_history_create},
+    {"history", "set", "<name> " DEFINITION_OPTIONS " [--any-reader] [--dry-run] [--yes]",
+     "Change a history; a lower limit deletes its oldest messages", 2, 11,
+     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, ctl_history_set},
     {"history", "delete", "<name>", "Delete a history with its messages", 1, 1,
      COMMAND_CHANGES | COMMAND_REPLICATES, ctl_history_delete},
     {"history", "read",

@@ -143,7 +143,8 @@ API_SHAPE(
     API_HAS_WORD("kind", COST_KIND_WORDS,
                  "What is counted: the nodes on which a listener closes its address, its clients, or the "
                  "messages that lose their bridge or group, or may be deleted"),
-    API_HAS("name", STRING, "Of the listener, the bridge or the group; for clients_limited, of the key"),
+    API_HAS("name", STRING,
+            "Of the listener, the bridge, the group or the history; for clients_limited, of the key"),
     API_HAS("count", INT, "The sum over all nodes; never 0"), API_HAS("text", STRING, "The same in words"));
 static const struct api_field outcome_fields[] = {
     API_HAS_OF("not_in_force", ARRAY, setting_status_shape,

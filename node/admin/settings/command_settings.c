@@ -71,7 +71,7 @@ void setting_outcome_put(struct call *c, const json_t *answer)
     }
 }
 
-static void dry_run_put(struct call *c, const struct api_call *result)
+void setting_dry_run_put(struct call *c, const struct api_call *result)
 {
     const json_t *cost = json_object_get(result->answer, "cost"),
                  *nodes = json_object_get(result->answer, "not_counted");
@@ -107,7 +107,7 @@ static void change_request(struct call *c, enum api_method method, const char *t
         api_request_named(c, method, path, body, setting_outcome_put);
     } else if (call_is_dry_run(c) && utf8_is_valid(bytes_str(c->args[0]))) {
         API_REQUEST(c, method, path, .params = {c->args[0]}, .query = json_pack("{sb}", "dry_run", true),
-                    .body = body, .put = dry_run_put);
+                    .body = body, .put = setting_dry_run_put);
     } else {
         call_failf(c, "Usage: config %s %s", c->command->verb, c->command->args);
         json_decref(body);

@@ -5,6 +5,7 @@
 #include "node/core/access/gate_ident.h"
 #include "node/core/backlog/backlog_info.h"
 #include "node/core/conn.h"
+#include "node/core/history/info.h"
 #include "node/core/roam/drain.h"
 #include "node/core/session/session_tenant.h"
 #include "node/core/shard_i.h"
@@ -20,7 +21,8 @@ const char *cost_kind_name(enum cost_kind kind)
         "listener_closed",         "clients_disconnected",   "clients_refused",
         "bridge_messages",         "group_messages",         "clients_limited",
         "bridge_messages_deleted", "group_messages_deleted", "bridge_session_deleted",
-        "sessions_left_behind",    "tenants_ended"};
+        "sessions_left_behind",    "tenants_ended",          "history_messages_deleted",
+        "history_hidden"};
     return names[kind];
 }
 
@@ -243,6 +245,37 @@ static void messages_count(const struct admin_env *env, const json_t *losses, js
             shard_ask(env->conf.io, i, backlogs_visit, &census);
 }
 
+/* ---- histories ---- */
+
+static void on_history_counted(void *arg, const struct history_info *h)
+{
+    const struct queue_census *census = arg;
+    const char *name = (const char *)h->name.p;
+    const json_t *limits = json_object_getn(json_object_get(census->losses, "limits"), name, h->name.n);
+    if (limits && ((uint64_t)json_int(limits, "age_ms", 0) < h->age_ms_max ||
+                   (uint64_t)json_int(limits, "bytes", 0) < h->bytes_max))
+        cost_add(census->counts, COST_HISTORY_MESSAGES_DELETED, h->name, h->messages);
+    if (losses_name(census, "hidden", h->name))
+        cost_add(census->counts, COST_HISTORY_HIDDEN, h->name, h->messages);
+    if (h->topic.n)
+        json_object_setn_new(json_object_get(census->counts, "history_topics"), name, h->name.n,
+                             json_of_bytes(h->topic));
+}
+
+static void histories_visit(struct shard *sh, void *census)
+{
+    histories_each(sh, on_history_counted, census);
+}
+
+static void histories_count(const struct admin_env *env, const json_t *losses, json_t *counts)
+{
+    struct queue_census census = {losses, counts};
+    json_put(counts, "history_topics", json_object());
+    for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
+        if (histories_exist(env->conf.node, i))
+            shard_ask(env->conf.io, i, histories_visit, &census);
+}
+
 json_t *cost_count(const struct admin_env *env, const json_t *values)
 {
     json_t *losses = env->conf.settings_losses(env->conf.reload_ctx, values);
@@ -253,6 +286,7 @@ json_t *cost_count(const struct admin_env *env, const json_t *values)
     clients_count(env, losses, counts);
     sessions_count(env, json_object_get(losses, "listeners"), counts);
     messages_count(env, losses, counts);
+    histories_count(env, json_object_get(losses, "histories"), counts);
     json_put(counts, "addresses", json_incref(json_object_get(losses, "addresses")));
     json_decref(losses);
     return counts;

@@ -12,6 +12,7 @@
  *                         "has_tenants": the new state, only if it changes}},
  *      "discarding_bridges": {NAME: true}, "expiring_groups": {NAME: true}, "orphans_expire_sooner",
  *      "clean_bridges": {NAME: true} of those that get clean_start,
+ *      "histories": {"limits": {NAME: {"age_ms", "bytes"}} that are new or lower, "hidden": {NAME: true}},
  *      "user_sources": {NAME: true}, "bridges": {NAME: true}, "groups": {NAME: true},
  *      "addresses": {ID: {"bind": an address that the listener would open, "fault": why it could not}}} */
 
@@ -37,18 +38,20 @@ enum cost_kind {
     COST_BRIDGE_SESSION_DELETED,
     COST_SESSIONS_LEFT_BEHIND,
     COST_TENANTS_ENDED,
+    COST_HISTORY_MESSAGES_DELETED,
+    COST_HISTORY_HIDDEN,
     COST_KINDS
 };
-#define COST_KIND_WORDS                                                                                    \
-    "listener_closed|clients_disconnected|clients_refused|bridge_messages|group_messages|"                 \
-    "clients_limited|bridge_messages_deleted|group_messages_deleted|bridge_session_deleted|sessions_left_" \
-    "behind|tenants_ended"
+#define COST_KIND_WORDS                                                                      \
+    "listener_closed|clients_disconnected|clients_refused|bridge_messages|group_messages|"   \
+    "clients_limited|bridge_messages_deleted|group_messages_deleted|bridge_session_deleted|" \
+    "sessions_left_behind|tenants_ended|history_messages_deleted|history_hidden"
 const char *cost_kind_name(enum cost_kind kind);
 
 /* Adds to counts, which are {KIND: {NAME: a number above 0}}. */
 void cost_add(json_t *counts, enum cost_kind kind, struct bytes name, uint64_t n);
-/* Returns the counts for these values (setting_values()), with "addresses" as above. NULL: this node cannot
- * tell. */
+/* Returns the counts for these values (setting_values()), with "addresses" as above, and with
+ * "history_topics": {NAME: the topic that this node records}. NULL: this node cannot tell. */
 json_t *cost_count(const struct admin_env *env, const json_t *values);
 
 #endif

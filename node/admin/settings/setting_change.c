@@ -11,6 +11,7 @@
 #include "node/admin/settings/setting_try.h"
 #include "node/admin/timeline/change_list.h"
 #include "node/bridge/conf.h"
+#include "node/core/history/definition.h"
 #include "proto/base/mem.h"
 #include "proto/base/textfile.h"
 
@@ -136,6 +137,22 @@ static bool needs_this_release(const struct setting_change *s)
     return is_new;
 }
 
+/* Returns the topic of a history that the change would give another one, and else NULL. The recorded topic
+ * counts, and the defined one while no node runs the history. */
+static const char *history_topic_replaced(const struct api_call *c, const struct setting_change *s)
+{
+    if (!s->is_set || setting_section_kind(s->key) != SECTION_HISTORY)
+        return NULL;
+    const char *name = strchr(s->key, '.') + 1, *topic = json_str(s->cost.history_topics, name);
+    const struct history_definition *d =
+        history_definition_find(node_settings(c->env->conf.node), bytes_str(name));
+    topic = topic || !d ? topic : d->topic;
+    json_t *section = setting_section_masked(s->state);
+    const bool is_same = bytes_eq(json_bytes(section, "topic"), bytes_str(topic));
+    json_decref(section);
+    return is_same ? NULL : topic;
+}
+
 static void changes_note(struct api_call *c, const struct setting_change *s)
 {
     json_t *before = setting_values(c->api->settings, NULL, NULL),
@@ -152,6 +169,7 @@ static bool setting_change_store(struct api_call *c)
     struct setting_change *s = c->state;
     const char *older = json_string_value(json_array_get(s->cost.older, 0));
     const json_t *unusable = s->is_set ? setting_cost_unusable_address(&s->cost, s->key) : NULL;
+    const char *recorded = history_topic_replaced(c, s);
     if (c->api->is_stopping)
         api_fail(c, 503, "SERVICE_UNAVAILABLE", "The node is stopping.");
     else if (s->warning && json_bool(c->query, "strict", false))
@@ -162,6 +180,9 @@ static bool setting_change_store(struct api_call *c)
     else if (unusable)
         api_fail(c, 400, "UPDATE_FAILED", "%s.bind: no node can listen on %s: %s", s->key,
                  json_str(unusable, "bind"), json_str(unusable, "fault"));
+    else if (recorded)
+        api_fail(c, 400, "UPDATE_FAILED", "The topic of a history cannot change: this one records %s.",
+                 recorded);
     else if (is_dry_run(c))
         dry_run_answer(c, s);
     if (c->status)

@@ -20,5 +20,7 @@ bool setting_change_is_valid(struct api_call *c, const char *key, json_t *state)
 json_t *setting_section_of_call(struct api_call *c, const char *key);
 /* Prints the answer for a command. */
 void setting_outcome_put(struct call *c, const json_t *answer);
+/* Prints the answer of a dry run, for a command whose first argument names the setting. */
+void setting_dry_run_put(struct call *c, const struct api_call *result);
 
 #endif

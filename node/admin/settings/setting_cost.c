@@ -47,6 +47,7 @@ static void part_add(struct setting_cost *cost, const char *node, json_t *counts
         if (strchr(name, ':') && json_str(n, "bind") &&
             (!json_str(n, "fault") || !json_object_get(cost->addresses, name)))
             json_put(cost->addresses, name, json_incref(n));
+    json_object_update(cost->history_topics, json_object_get(counts, "history_topics"));
 }
 
 const json_t *setting_cost_unusable_address(const struct setting_cost *cost, const char *key)
@@ -87,7 +88,8 @@ bool setting_cost_begin(struct setting_cost *cost, struct api_call *c, const cha
     json_t *request = json_pack("{s{ss sO}}", "setting_cost", "key", key, "state", state);
     size_t n;
     char *text = json_text(request, &n);
-    *cost = (struct setting_cost){c, json_object(), json_array(), json_array(), json_object(), .waiting = 1};
+    *cost = (struct setting_cost){
+        c, json_object(), json_array(), json_array(), json_object(), json_object(), .waiting = 1};
     part_add(cost, api_node_name(c), own);
     for (size_t i = 0; c->api->peers && i < json_array_size(others); i++) {
         struct cost_question *q = mem_alloc(sizeof *q);
@@ -109,6 +111,7 @@ void setting_cost_fini(struct setting_cost *cost)
     json_decref(cost->not_counted);
     json_decref(cost->older);
     json_decref(cost->addresses);
+    json_decref(cost->history_topics);
 }
 
 static json_t *cost_text(enum cost_kind kind, const char *name, long long n)
@@ -140,6 +143,12 @@ static json_t *cost_text(enum cost_kind kind, const char *name, long long n)
         return json_sprintf(
             "tenants are no longer isolated: clients of the listener %s can reach the topics of all tenants",
             name);
+    case COST_HISTORY_MESSAGES_DELETED:
+        return json_sprintf("messages of the history %s that are deleted sooner, possibly at once: %lld",
+                            name, n);
+    case COST_HISTORY_HIDDEN:
+        return json_sprintf(
+            "readers within the new filter no longer get the past of the history %s, even by position", name);
     case COST_GROUP_MESSAGES:
     case COST_KINDS:
         break;

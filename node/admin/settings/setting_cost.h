@@ -22,6 +22,7 @@ struct setting_cost {
     json_t *not_counted; /* the names of the nodes whose part is missing */
     json_t *older;       /* the names of those among them that run an earlier release */
     json_t *addresses;   /* {ID: {"bind", "fault"}}: of a node that can open the address, if there is one */
+    json_t *history_topics; /* {NAME: the topic that the history records} */
     uint32_t waiting;
 };
 

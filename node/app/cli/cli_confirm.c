@@ -72,18 +72,20 @@ static bool cost_confirm(const struct config *conf, const struct command *m, con
                          size_t *n)
 {
     const size_t needed = 1u + (m->verb != NULL) + m->args_min;
-    if (*n == needed + 1 && strcmp(words[needed], "--yes") == 0) {
+    const char *option = *n > needed ? words[*n - 1] : "";
+    if (strcmp(option, "--yes") == 0) {
         --*n;
         return true;
     }
-    if (*n != needed || !is_at_terminal() || command_asks_for_help(words, (uint32_t)*n))
+    if (*n < needed || strcmp(option, "--dry-run") == 0 || !is_at_terminal() ||
+        command_asks_for_help(words, (uint32_t)*n))
         return true;
-    const char **dry_run = mem_alloc((needed + 1) * sizeof *dry_run);
+    const char **dry_run = mem_alloc((*n + 1) * sizeof *dry_run);
     char *text;
     int status = 1;
-    memcpy(dry_run, words, needed * sizeof *dry_run);
-    dry_run[needed] = "--dry-run";
-    const bool has_cost = cli_ctl_text(conf, dry_run, needed + 1, &text, &status) == OK && status == 0 &&
+    memcpy(dry_run, words, *n * sizeof *dry_run);
+    dry_run[*n] = "--dry-run";
+    const bool has_cost = cli_ctl_text(conf, dry_run, *n + 1, &text, &status) == OK && status == 0 &&
                           strstr(text, "\n" SETTING_COST);
     if (has_cost)
         fputs(text, stderr);

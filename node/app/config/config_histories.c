@@ -6,15 +6,16 @@
 #include "node/core/history/definition.h"
 #include "proto/topic/topic.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 static const struct schema_key history_keys[] = {
     SCHEMA_KEY("topic", TEXT, "the topic filter whose messages are recorded; it cannot change",
                .flags = SCHEMA_REQUIRED),
-    SCHEMA_KEY("max_age", DURATION, "how long a message is kept", .def = "7d", .flags = SCHEMA_SECONDS,
-               .min = 1000, .max = 3650 * 86400000ll),
-    SCHEMA_KEY("max_bytes", SIZE, "the size above which the oldest messages are dropped", .def = "1GB",
-               .min = 1024, .max = 100ll << 30),
+    SCHEMA_KEY("max_age", DURATION, "how long a message is kept, with its unit", .def = "7d",
+               .flags = SCHEMA_SECONDS, .min = 1000, .max = 3650 * 86400000ll),
+    SCHEMA_KEY("max_bytes", SIZE, "the size above which the oldest messages are dropped, with its unit",
+               .def = "1GB", .min = 1024, .max = 100ll << 30),
     SCHEMA_KEY("qos", INT, "with 0, no publisher waits until its message is recorded", .def = "2", .min = 0,
                .max = 2),
     SCHEMA_KEY("readers", CUSTOM,
@@ -40,6 +41,28 @@ static void readers_read(struct history_definition *d, struct config_arena *aren
             names[d->readers_n++] = config_arena_str(arena, json_string_value(json_array_get(list, i)));
     if (!json_is_array(list) || d->readers_n < json_array_size(list))
         schema_report_add(report, SCHEMA_FATAL, "readers", "must be a list of user names");
+}
+
+/* Somebody who writes 30 may mean days, and would lose nearly all messages. */
+static void unit_require(const json_t *record, const char *key, const char *example,
+                         struct schema_report *report)
+{
+    const json_t *value = json_object_get(record, key);
+    struct bytes text = bytes_str(json_string_value(value));
+    while (text.n && text.p[text.n - 1] == ' ')
+        text.n--;
+    if (json_is_number(value) || (text.n && !isalpha(text.p[text.n - 1])))
+        schema_report_add(report, SCHEMA_FATAL, key, "needs its unit, as in %s", example);
+}
+
+/* Readers could reach only one of two histories with the same filter. */
+static void last_topic_check(const struct history_definition *all, uint32_t n, struct schema_report *report)
+{
+    for (uint32_t i = 0; i + 1 < n; i++)
+        if (strcmp(all[i].topic, all[n - 1].topic) == 0)
+            schema_report_add(report, SCHEMA_FATAL, "topic",
+                              "the histories %s and %s cannot have the same filter", all[i].name,
+                              all[n - 1].name);
 }
 
 static struct history_definition definition_read(struct config_arena *arena, const char *name,
@@ -85,8 +108,12 @@ void config_histories_read(struct config *conf, struct schema_report *report)
     conf->history_definitions = definitions;
     json_object_foreach (all, name, record) {
         snprintf(report->prefix + prefix_n, sizeof report->prefix - prefix_n, ".%s", name);
-        if (schema_check(&schema, record, report))
-            definitions[conf->histories_n++] = definition_read(conf->arena, name, record, report);
+        unit_require(record, "max_age", "30d", report);
+        unit_require(record, "max_bytes", "500MB", report);
+        if (!schema_check(&schema, record, report))
+            continue;
+        definitions[conf->histories_n++] = definition_read(conf->arena, name, record, report);
+        last_topic_check(definitions, conf->histories_n, report);
     }
     report->prefix[prefix_n] = 0;
     json_decref(all);

@@ -25,6 +25,8 @@ struct history_definition {
 const struct history_definition *history_definition_find(const struct settings *set, struct bytes name);
 /* The narrowest history that covers a valid filter, and among equals the first by name. NULL: none does. */
 const struct history_definition *history_definition_choose(const struct settings *set, struct bytes filter);
+/* Whether a new history would get readers that `old` has now, who then lose its past. */
+bool history_definition_hides(const struct history_definition *added, const struct history_definition *old);
 bool history_definition_has_reader(const struct history_definition *d, const char *username);
 /* Whether a history that covers this topic or filter excludes the user. Then no history may serve it. */
 bool history_definitions_exclude(const struct settings *set, struct bytes filter, const char *username);

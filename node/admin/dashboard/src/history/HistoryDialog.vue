@@ -6,6 +6,7 @@ import { useI18n } from "vue-i18n";
 import { name } from "../lib/names";
 import { useSubmit } from "../lib/submit";
 import Problem from "../components/Problem.vue";
+import { isWanted } from "../sections/change";
 import { histories, type History } from "./api";
 
 // known: the history to change. topic: a topic that a new history is to record.
@@ -29,14 +30,18 @@ const levels = props.topic?.split("/") ?? [];
 const filters = levels.map((_, i) => (i ? `${levels.slice(0, -i).join("/")}/#` : levels.join("/"))).slice(0, 4);
 const suggestedName = computed(() => form.topic.match(/[A-Za-z0-9]+/g)?.join("_").slice(0, 40) ?? "messages");
 
-// A bare number would count seconds or bytes, and delete nearly all messages.
+// The node refuses a limit without its unit.
 const lacksUnit = computed(() => [form.max_age, form.max_bytes].some((text) => !/[a-z]/i.test(text)));
-const { isBusy, error, submit } = useSubmit(() => emit("saved"));
+let isConfirmed = false;
+const { isBusy, error, submit } = useSubmit(() => isConfirmed && emit("saved"));
 const send = () => submit(async () => {
   const names = form.readers.split("\n").map((line) => line.trim()).filter(Boolean);
   const none = props.known?.readers?.length === 0 ? [] : null; // a list that admits nobody stays
   const change = { max_age: form.max_age.trim(), max_bytes: form.max_bytes.trim(), qos: form.qos, readers: names.length ? names : none };
-  await (props.known ? histories.change(form.name, change) : histories.create(form.name.trim() || suggestedName.value, form.topic, change));
+  const id = form.name.trim() || suggestedName.value;
+  isConfirmed = await isWanted(id, { verb: "set" }, await (props.known ? histories.previewChange(id, change) : histories.previewCreate(id, form.topic, change)));
+  if (!isConfirmed) return "";
+  await (props.known ? histories.change(id, change) : histories.create(id, form.topic, change));
   return t(props.known ? "history.changed" : "history.created", { topic: form.topic });
 });
 </script>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Histories, and their recorded messages.
 import { http } from "../api/http";
+import type { Preview } from "../api/settings";
 import type { Job } from "../api/types";
 
 export interface History {
@@ -43,6 +44,8 @@ export const histories = {
   list: async (topic?: string) => (await http.get<{ data: History[] }>("histories", { topic })).data,
   create: (name: string, topic: string, rest: HistoryChange) => http.post<History>("histories", { name, topic, ...rest }),
   change: (name: string, change: HistoryChange) => http.put<History>(pathOf(name), change),
+  previewCreate: (name: string, topic: string, rest: HistoryChange) => http.post<Preview>("histories", { name, topic, ...rest }, { dry_run: true }),
+  previewChange: (name: string, change: HistoryChange) => http.put<Preview>(pathOf(name), change, { dry_run: true }),
   delete: (name: string) => http.delete<void>(pathOf(name)),
   page: (query: ReadQuery) => http.get<{ data: Recorded[]; meta: { next: string; hasnext: boolean } }>("history/messages", { ...query, payload_encoding: "base64" }),
 };

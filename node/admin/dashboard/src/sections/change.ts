@@ -39,7 +39,7 @@ function undoText(name: string, { is_set, value = "" }: Preview, stored: object 
   ];
 }
 
-async function isWanted(name: string, { verb }: Change, preview: Preview, question?: string, stored?: object): Promise<boolean> {
+export async function isWanted(name: string, { verb }: Pick<Change, "verb">, preview: Preview, question?: string, stored?: object): Promise<boolean> {
   const { cost, warning, not_counted } = preview;
   const parts = [
     ...(question ? [paragraph(question)] : []), ...(verb === "undo" ? undoText(name, preview, stored) : []),
