@@ -2,11 +2,13 @@
 <!-- One number over time, as it was published. The axes follow the values. -->
 <script setup lang="ts">
 import uPlot from "uplot";
-import { ref, watch } from "vue";
+import { computed, ref, watch } from "vue";
 import { chartAxis, chartColor, usePlot, PLOT_HEIGHT } from "../lib/plot";
 import { clock, day, short, time } from "../lib/format";
+import { pausesOf } from "../lib/pauses";
 
-const props = defineProps<{ label: string; points: [number, number][] }>(); // seconds since 1970, and the value
+// points: seconds since 1970, and the value. stepS: the interval at which they are sampled.
+const props = defineProps<{ label: string; points: [number, number][]; stepS: number }>();
 const emit = defineEmits<{ pick: [index: number] }>();
 const frame = ref<HTMLElement>();
 const pointed = ref("");
@@ -14,6 +16,13 @@ const SPAN_S_MIN = 10;
 const DOTS_MAX = 60;
 const DAY_S = 86400;
 const data = (): uPlot.AlignedData => [props.points.map(([at]) => at), props.points.map(([, value]) => value)];
+const pauses = computed(() => pausesOf(props.points.map(([at]) => at), props.stepS));
+const gaps = (u: uPlot): uPlot.Series.Gaps => pauses.value.map(([from, to]) => [Math.round(u.valToPos(from, "x", true)), Math.round(u.valToPos(to, "x", true))]);
+// The points beside a pause get dots, since a single point has no line.
+function dots(_u: uPlot, _series: number, showsAll: boolean): number[] | null {
+  const ends = new Set(pauses.value.flat());
+  return showsAll ? null : props.points.flatMap(([at], i) => (ends.has(at) ? [i] : []));
+}
 const timeOf = (at: Date, step: number): string => (step >= DAY_S || at.toTimeString().startsWith("00:00:00") ? day(at) : clock(at).slice(0, step < 60 ? 8 : 5));
 const tickOf = (n: number, step: number) => (step >= 1000 ? short(n) : String(Number(n.toPrecision(12))));
 
@@ -39,7 +48,7 @@ function options(width: number): uPlot.Options {
       { ...axis, space: 24, values: (_u, ticks, _i, _space, step) => ticks.map((n) => tickOf(n, step)),
         size: (_u, labels) => 20 + 7 * Math.max(2, ...(labels ?? []).map((label) => label.length)) },
     ],
-    series: [{}, { stroke: chartColor("--line-1"), width: 1.6, points: { show: () => props.points.length <= DOTS_MAX, size: 5, fill: chartColor("--line-1") } }],
+    series: [{}, { stroke: chartColor("--line-1"), width: 1.6, gaps, points: { filter: dots, show: () => props.points.length <= DOTS_MAX, size: 5, fill: chartColor("--line-1") } }],
   };
 }
 const plot = usePlot(frame, options, data);

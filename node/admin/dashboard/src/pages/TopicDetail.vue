@@ -104,7 +104,7 @@ async function retainedDelete() {
         <b>{{ name(f.replace(/^payload\./, "")) }}</b> {{ shown?.numbers.get(f) }}
       </button>
     </div>
-    <value-chart :label="name(field)" :points="points" @pick="pick" />
+    <value-chart :label="name(field)" :points="points" :step-s="past.isShown && past.isSampled ? past.everyS : 1" @pick="pick" />
   </section>
   <div class="two even">
     <section class="card">
