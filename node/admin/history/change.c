@@ -200,6 +200,9 @@ static bool step_delete_messages(struct api_call *c, struct history_change *h)
         api_reply(c, 404, json_incref(h->lookup->answer));
     else if (is_absent || result == HISTORY_OK)
         api_reply(c, 204, NULL);
+    else if (result == HISTORY_UNAVAILABLE)
+        api_fail(c, 503, "SERVICE_UNAVAILABLE",
+                 "The history is still being deleted, or has no leader. Try again.");
     else
         api_fail(c, 503, "SERVICE_UNAVAILABLE", "The messages are not deleted: %s.",
                  history_result_text(result));

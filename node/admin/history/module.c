@@ -92,7 +92,7 @@ static void state_alarm_check(struct alarms *a, uint64_t wall_ms, const char *na
     else if (state == HISTORY_STATE_OLD_MEMBERS)
         alarm_on(a, wall_ms, &history_alarms[ALARM_HISTORY_UNAVAILABLE], name,
                  "The history records nothing until all nodes are upgraded");
-    else if (state != HISTORY_STATE_RECORDING && ticks >= FAILOVER_TICKS)
+    else if ((state == HISTORY_STATE_NO_LEADER || state == HISTORY_STATE_OPENING) && ticks >= FAILOVER_TICKS)
         alarm_on(a, wall_ms, &history_alarms[ALARM_HISTORY_UNAVAILABLE], name,
                  "The history has no leader, or is not open yet");
 }

@@ -42,6 +42,7 @@ void histories_tick(struct shard *sh)
 void histories_end_turn(struct shard *sh)
 {
     histories_retain(sh);
+    history_deletions_finish(sh);
     history_reads_release(sh);
 }
 

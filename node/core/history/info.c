@@ -16,6 +16,8 @@ static enum history_state history_state_of(const struct history *h)
 {
     const struct history_definition *d =
         history_definition_find(h->session->shard->settings, history_name(h));
+    if (h->deleter.id)
+        return HISTORY_STATE_DELETING;
     if (!d)
         return HISTORY_STATE_UNDEFINED;
     if (h->stage != HISTORY_OPEN)

@@ -16,6 +16,7 @@ enum history_state {
     HISTORY_STATE_OPENING,       /* it waits for its first commit, or for imports */
     HISTORY_STATE_OLD_MEMBERS,   /* it is not opened while a member runs a release without histories */
     HISTORY_STATE_NO_LEADER,     /* this node reaches none; the info has only the name */
+    HISTORY_STATE_DELETING,      /* it ends when it has dropped its messages */
     HISTORY_STATE_UNDEFINED,     /* it has no definition, and records with its stored limits */
     HISTORY_STATE_TOPIC_DIFFERS, /* its definition has another topic, and it records the stored one */
 };

@@ -10,7 +10,8 @@ enum {
     EXCESS_BYTES = 256 << 10, /* a history that is so much too large does not wait for that interval */
     TURN_MESSAGES = 1000,
     TURN_BYTES = 1 << 20,
-    BATCH_CHUNKS = 8192,        /* deleted in one batch, about */
+    BATCH_CHUNKS = 8192,   /* deleted in one batch, about */
+    BATCH_BYTES = 2 << 20, /* likewise, beyond what the batch records: all clients wait for a large one */
     MARGIN_BYTES_MAX = 1 << 30, /* histories leave a quarter of the store to sessions, and at most this */
 };
 
@@ -35,15 +36,23 @@ struct slot *history_oldest(struct history *h)
     return NULL;
 }
 
+static bool batch_is_full(struct history *h)
+{
+    const uint8_t batch = session_persist(h->session)->batch;
+    h->batch_bytes = h->batch == batch ? h->batch_bytes : 0;
+    h->batch = batch;
+    return h->session->q->chunks_n >= BATCH_CHUNKS || h->batch_bytes >= BATCH_BYTES + h->unstored_bytes;
+}
+
 /* Returns true if the next turn has more to drop. */
 static bool history_trim(struct history *h)
 {
     struct session *s = h->session;
     struct sendq *q = s->q;
     uint64_t messages = 0, bytes = 0;
-    for (; messages < TURN_MESSAGES && bytes < TURN_BYTES && q->chunks_n < BATCH_CHUNKS; messages++) {
+    for (; messages < TURN_MESSAGES && bytes < TURN_BYTES && !batch_is_full(h); messages++) {
         const struct slot *slot = history_oldest(h);
-        const bool is_within_limits = slot && q->queued_bytes <= h->stored.bytes_max &&
+        const bool is_within_limits = slot && !h->deleter.id && q->queued_bytes <= h->stored.bytes_max &&
                                       slot->msg->created_ms + h->stored.age_ms_max > s->shard->wall_ms;
         if (!slot || (is_within_limits && q->queued_bytes <= h->space_bytes)) {
             h->is_retention_due = false;
@@ -56,6 +65,7 @@ static bool history_trim(struct history *h)
         if (slot_position(slot) > h->stored.dropped)
             h->stored.dropped = slot_position(slot);
         bytes += msg_size(slot->msg);
+        h->batch_bytes += msg_size(slot->msg);
         sendq_count_out(q, slot);
         sendq_done(q, q->sent++);
     }

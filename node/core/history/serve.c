@@ -173,7 +173,8 @@ static struct served_read *read_new(struct shard *sh, const struct history *h, c
 static enum history_result read_judge(const struct history *h, const struct message_history_read *q)
 {
     struct topic_filter f;
-    if (!h->session->subs_n || (h->stage != HISTORY_OPEN && q->from_kind != HISTORY_FROM_POSITION) ||
+    if (!h->session->subs_n || h->deleter.id ||
+        (h->stage != HISTORY_OPEN && q->from_kind != HISTORY_FROM_POSITION) ||
         h->session->shard->histories->reads.n >= READS_MAX)
         return HISTORY_UNAVAILABLE;
     return topic_filter_parse(q->filter, 0, &f) == TOPIC_OK &&
@@ -259,9 +260,20 @@ void history_on_delete(struct shard *sh, const struct shard_message *m)
         result_send(sh, &SENDER_OF(m), result);
         return;
     }
-    LOG(sh->node->conf.log, LOG_NOTICE, "history deleted name=%s messages=%u", log_escape(shown, name),
+    LOG(sh->node->conf.log, LOG_NOTICE, "history deleting name=%s messages=%u", log_escape(shown, name),
         h->session->q->queued);
-    session_await_store(h->session, pending_new_call(on_history_deleted, free,
-                                                     mem_dup(&SENDER_OF(m), sizeof(struct endpoint))));
-    session_end(h->session);
+    h->deleter = SENDER_OF(m); /* an earlier one times out, and asks again */
+    h->is_retention_due = true;
+}
+
+void history_deletions_finish(struct shard *sh)
+{
+    list_each_safe (l, &sh->histories->all) {
+        const struct history *h = container_of(l, struct history, link);
+        if (!h->deleter.id || h->is_retention_due || !history_is_running(h))
+            continue;
+        session_await_store(
+            h->session, pending_new_call(on_history_deleted, free, mem_dup(&h->deleter, sizeof h->deleter)));
+        session_end(h->session);
+    }
 }

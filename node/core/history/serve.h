@@ -18,5 +18,7 @@ uint64_t history_reads_due_ms(const struct shard *sh);
 /* Serves the held reads whose wait is over. */
 void history_reads_release(struct shard *sh);
 void history_reads_fini(struct shard *sh);
+/* Ends the histories that retention has emptied for their deletion. */
+void history_deletions_finish(struct shard *sh);
 
 #endif

@@ -21,9 +21,12 @@ struct history {
     uint64_t newest, newest_ms; /* the position and the time of the last message */
     uint64_t committed;         /* the position of the last message in the store */
     uint64_t unstored_bytes;
-    uint64_t flush_ms;    /* when messages that nobody waits for need a commit; 0: there are none */
-    uint64_t space_bytes; /* what the store's free space allows it to have */
-    uint64_t trimmed_ms;  /* when it last dropped a message for that; 0: never */
+    uint64_t flush_ms;       /* when messages that nobody waits for need a commit; 0: there are none */
+    uint64_t space_bytes;    /* what the store's free space allows it to have */
+    uint64_t trimmed_ms;     /* when it last dropped a message for that; 0: never */
+    struct endpoint deleter; /* waits until retention has dropped all messages; id 0: nobody does */
+    uint64_t batch_bytes;    /* of the messages that it has dropped in `batch` */
+    uint8_t batch;           /* as in struct persist */
     bool is_retention_due;
     enum { HISTORY_UNANNOUNCED, HISTORY_ANNOUNCING, HISTORY_OPEN } stage;
 };

@@ -20,14 +20,19 @@ static struct {
     struct history_info info;
 } t;
 
+static void mail_deliver(void)
+{
+    struct mailbag *bag = shard_outbox_take(t.b->sh, 0);
+    if (bag)
+        shard_on_mail(t.b->sh, bag);
+}
+
 static void turns(void)
 {
     for (int i = 0; i < 8; i++) {
         broker_turn_end(t.b->sh);
         broker_commit(t.b);
-        struct mailbag *bag = shard_outbox_take(t.b->sh, 0);
-        if (bag)
-            shard_on_mail(t.b->sh, bag);
+        mail_deliver();
     }
 }
 
@@ -315,6 +320,31 @@ static void only_a_deletion_ends_a_history(void **state)
     assert_int_equal(store_count(t.b->store, STORE_QUEUE) + store_count(t.b->store, STORE_SESSIONS), 0);
 }
 
+static void a_deletion_is_spread_over_commits(void **state)
+{
+    char payload[400] = "";
+    (void)state;
+    memset(payload, 'y', sizeof payload - 1);
+    for (int i = 0; i < 16000; i++)
+        client_publish(&t.publisher, 0, 0, "t/a", payload);
+    pass(1000);
+    const uint64_t bytes = info().bytes;
+    t.b->settings.histories_n = 0;
+    t.is_answered = false;
+    history_delete(t.b->sh, bytes_str("h"), 5000, on_answer, NULL);
+    for (int i = 0; i < 40; i++) { /* without a commit */
+        broker_turn_end(t.b->sh);
+        mail_deliver();
+    }
+    assert_in_range(bytes - info().bytes, 2 << 20, (2 << 20) + 1000);
+    assert_int_equal(info().state, HISTORY_STATE_DELETING);
+    assert_false(t.is_answered);
+    for (int i = 0; i < 5; i++)
+        turns();
+    assert_true(t.is_answered && t.result == HISTORY_OK);
+    assert_int_equal(store_count(t.b->store, STORE_QUEUE) + store_count(t.b->store, STORE_SESSIONS), 0);
+}
+
 #define HISTORY_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -330,6 +360,7 @@ int main(void)
         HISTORY_TEST(a_damaged_chunk_is_a_gap),
         HISTORY_TEST(a_slow_reader_holds_one_page),
         HISTORY_TEST(only_a_deletion_ends_a_history),
+        HISTORY_TEST(a_deletion_is_spread_over_commits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
