@@ -137,8 +137,7 @@ static json_t *cost_text(enum cost_kind kind, const char *name, long long n)
     case COST_BRIDGE_SESSION_DELETED:
         return json_sprintf("the bridge %s deletes all messages that wait for it at the other broker", name);
     case COST_SESSIONS_LEFT_BEHIND:
-        return json_sprintf(
-            "old sessions that remain until they expire, while their clients get new ones: %lld", n);
+        return json_sprintf("old sessions whose clients get new ones, without the queued messages: %lld", n);
     case COST_TENANTS_ENDED:
         return json_sprintf(
             "tenants are no longer isolated: clients of the listener %s can reach the topics of all tenants",

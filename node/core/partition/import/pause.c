@@ -53,8 +53,7 @@ void import_pause_update(struct shard *sh)
     if (is_late && sh->number == 0)
         LOG(sh->node->conf.log, LOG_WARNING,
             "partition import slow what=\"publishers resume, and sessions that are not replicated yet may "
-            "get "
-            "duplicates\"");
+            "get duplicates\"");
     pause->is_over = is_late || (!qos_bits && !peers_get(&sh->node->peers.partitions_unknown));
     if (qos_bits && !pause->is_over)
         pause->qos_bits = qos_bits;
