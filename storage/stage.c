@@ -26,10 +26,13 @@ static enum err change(struct stage *s, enum store_table t, struct bytes key, co
     const struct memtable_value *old = memtable_value(node, s->view.commit);
     if (!old) {
         const struct overlay below = {s->view.tables, {s->view.memtables[1]}, .commit = UINT64_MAX};
-        const enum err e = overlay_get(&below, t, key, &(struct bytes){0});
+        struct bytes stored = {0};
+        const enum err e = overlay_get(&below, t, key, &stored);
         if (e != OK && e != ERR_NOTFOUND && e != ERR_CORRUPT)
             return e;
         node->is_below = e != ERR_NOTFOUND;
+        /* Until the flush, a deleted value keeps its pages, and each walk over its key reads it. */
+        s->sums.cost += !value && e == OK ? stored.n / 2 : 0;
     }
     const bool was_there = old ? !old->is_deleted : node->is_below;
     const struct bytes bytes = value ? *value : bytes_of(NULL, 0);

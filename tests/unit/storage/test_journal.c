@@ -417,6 +417,25 @@ static void readers_see_whole_commits_while_memtables_change(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+/* So few deletions would never fill the journal by their number. */
+static void deleted_large_values_give_their_space_back(void **state)
+{
+    static char value[32 << 10];
+    struct store *s = journaled(place_open(&place));
+    uint64_t full, used, max;
+    (void)state;
+    memset(value, 'x', sizeof value - 1);
+    for (uint32_t i = 0; i < 500; i += 10)
+        commit_ten(s, i, value, STORE_TO_TABLES);
+    store_usage(s, &full, &max);
+    for (uint32_t i = 0; i < 500; i += 10)
+        commit_ten(s, i, NULL, STORE_UNDER_LOAD);
+    store_usage(s, &used, &max);
+    assert_false(store_journal_is_empty(s));
+    assert_in_range(used, 0, full / 2);
+    store_close(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -424,6 +443,7 @@ int main(void)
         TEST(a_crash_during_a_flush_loses_nothing),
         TEST(a_record_that_is_deleted_meanwhile_never_reaches_its_table),
         TEST(the_journal_stays_short),
+        TEST(deleted_large_values_give_their_space_back),
         TEST(only_a_store_with_a_journal_has_a_newer_format),
         TEST(a_small_store_has_no_journal),
         TEST(compaction_keeps_the_journal),
