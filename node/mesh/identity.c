@@ -255,3 +255,12 @@ void identity_info(const struct mesh *m, struct mesh_info *out)
     if (is_recent(m, m->clone_met_ms))
         out->clone = (struct mesh_clone_info){m->clone.addr, identity_is_taken(m)};
 }
+
+const char *identity_release_conflict(const struct wire *w, const struct rpc_hello *h)
+{
+    if (w->version < RPC_VERSION_MIN || w->version < h->version_min)
+        return "no protocol version in common";
+    if (!rpc_features_have_0_4(w->features) && peers_need_0_4(w->mesh->view))
+        return "it runs a release without histories and client attributes: upgrade it, or stop using them";
+    return NULL;
+}

@@ -188,25 +188,15 @@ static void on_hello(struct wire *w, struct bytes body)
         on_own_id(w, &h);
         return;
     }
-    const char *conflict = identity_cluster_conflict(w, &h);
-    if (conflict) {
-        MESH_COUNT(m, PEERS_FOREIGN);
-        refuse(w, conflict);
-        return;
-    }
     w->version = h.version < RPC_VERSION ? h.version : RPC_VERSION;
     w->features = h.features & own_features(m);
     w->peer_epoch = h.epoch;
     w->peer_start = h.start;
-    if (w->version < RPC_VERSION_MIN || w->version < h.version_min) {
+    const char *conflict = identity_cluster_conflict(w, &h);
+    conflict = conflict ? conflict : identity_release_conflict(w, &h);
+    if (conflict) {
         MESH_COUNT(m, PEERS_FOREIGN);
-        refuse(w, "no protocol version in common");
-        return;
-    }
-    if (!rpc_features_have_0_4(w->features) && peers_need_0_4(m->view)) {
-        MESH_COUNT(m, PEERS_FOREIGN);
-        refuse(w,
-               "it runs a release without histories and client attributes: upgrade it, or stop using them");
+        refuse(w, conflict);
         return;
     }
     struct peer *p = peer_get(m, &h.node_id);
