@@ -50,16 +50,18 @@ LABEL org.opencontainers.image.title="Covey" \
       org.opencontainers.image.licenses="Apache-2.0 AND LGPL-3.0-only WITH LGPL-3.0-linking-exception AND BSD-3-Clause"
 COPY deploy/packages /tmp/packages
 # The program openssl is needed only while ca-certificates is installed, and the symbols files only to build packages.
-# libcurl only decodes Brotli, and Covey uses one flavour of liburcu. The packages of Kerberos have one licence text.
+# libcurl only decodes Brotli, and Covey uses one flavour of liburcu. Equal licence texts become links to one.
+# The scripts in ssl/misc need the program openssl, and the engine loader_attic is for the tests of OpenSSL.
 RUN /tmp/packages/install runtime sinks \
     && rm -rf /tmp/packages /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/* /var/lib/dpkg/*-old \
               /var/log/apt /var/log/dpkg.log /usr/share/locale/* /usr/share/man/* \
               /usr/bin/openssl /var/lib/dpkg/info/*.symbols /usr/lib/*/libbrotlienc.so* \
+              /usr/lib/ssl/misc /usr/lib/*/engines-3/loader_attic.so \
               /usr/lib/*/liburcu.so* /usr/lib/*/liburcu-bp.so* /usr/lib/*/liburcu-cds.so* /usr/lib/*/liburcu-mb.so* \
               /usr/lib/*/liburcu-memb.so* /usr/lib/*/liburcu-signal.so* \
     && find /usr/share/doc -type f ! -name copyright -delete \
-    && for p in libk5crypto3 libkrb5support0 libgssapi-krb5-2; do \
-           ln -sf ../libkrb5-3/copyright "/usr/share/doc/$p/copyright" || exit 1; done \
+    && find /usr/share/doc -type f -exec sha256sum {} + | sort | while read -r sum file; do \
+           if [ "$sum" = "$last" ]; then ln -sfr "$first" "$file" || exit 1; else last=$sum first=$file; fi; done \
     && groupadd --gid 10001 covey \
     && useradd --uid 10001 --gid 10001 --no-create-home --home-dir /var/lib/covey --shell /usr/sbin/nologin covey \
     && install -d -o 10001 -g 10001 -m 0700 /var/lib/covey /run/covey /run/covey-cluster
