@@ -76,6 +76,9 @@ class JournalFile(PartitionCase):
             cut.join()
             node.kill()
             subprocess.run(["umount", folder], check=True)
+            # A mount namespace of another test may still hold the old file system, which mount would take for the same file.
+            subprocess.run(["cp", "--sparse=always", image, image + ".new"], check=True)
+            os.replace(image + ".new", image)
             subprocess.run(mount, check=True)
             formats.add(store_format(f"{folder}/store"))
             said = len(node.log())
