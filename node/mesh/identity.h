@@ -13,9 +13,9 @@ void identity_describe(const struct mesh *m, struct rpc_hello *out);
 /* Stores what the node has learnt about its cluster. */
 void identity_tick(struct mesh *m);
 
-/* These two return why the peer is refused, or NULL. */
+/* These three return why the peer is refused, or NULL. */
 const char *identity_cluster_conflict(const struct wire *w, const struct rpc_hello *h);
-/* Returns why the release of the peer gets no link, or NULL. The wire has its version and features. */
+/* The wire already has its version and features. */
 const char *identity_release_conflict(const struct wire *w, const struct rpc_hello *h);
 /* *bye is what the peer is told. */
 const char *identity_node_conflict(const struct mesh *m, const struct peer *p, const struct rpc_hello *h,
