@@ -338,7 +338,7 @@ static void parts_stop(struct parts *p)
         io_stop(p->io, (uint32_t)p->conf->node.shutdown_timeout_ms);
     if (p->cluster)
         cluster_io_stop(p->cluster, CLUSTER_STOP_MS);
-    history_thread_free(p->history_thread);
+    history_thread_stop(p->history_thread);
     authn_stop(p->authn);
     authz_stop(p->authz);
     supervisor_stop(p->supervisor);
@@ -346,6 +346,7 @@ static void parts_stop(struct parts *p)
     writer_free(p->writer); /* its last reports still reach the workers' mailboxes */
     cluster_io_free(p->cluster);
     io_free(p->io);
+    history_thread_free(p->history_thread);
     authn_free(p->authn);
     authz_free(p->authz);
     node_free(p->node);

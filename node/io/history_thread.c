@@ -117,11 +117,16 @@ enum err history_thread_start(struct history_thread *t)
     return pool_start(t->pool);
 }
 
+void history_thread_stop(struct history_thread *t)
+{
+    if (t)
+        pool_stop(t->pool);
+}
+
 void history_thread_free(struct history_thread *t)
 {
     if (!t)
         return;
-    pool_stop(t->pool);
     pool_free(t->pool);
     free(t);
 }

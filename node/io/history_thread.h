@@ -28,6 +28,8 @@ const struct history_ops *history_thread_ops(const struct history_thread *t);
 /* ERR_LIMIT: there is no thread to be had. */
 MUST_USE enum err history_thread_start(struct history_thread *t);
 /* After the workers have stopped, and before their mailboxes are freed. NULL is fine. */
+void history_thread_stop(struct history_thread *t);
+/* After the mailboxes are freed, because their last mail may queue further scans. NULL is fine. */
 void history_thread_free(struct history_thread *t);
 
 #endif

@@ -147,6 +147,17 @@ class TestOneNode(Asked, ReaderCase):
         self.assertEqual((payloads(ann, 3), payloads(bob, 1), payloads(nameless, 1)), ([b"t/a", b"t/a/x", b"t/b"], [b"t/b"], [b"t/b"]))
         self.refused(bob, "$history/all/t/a/x", 0x87, "not among the readers")
 
+    def test_a_node_stops_while_scans_wait(self) -> None:
+        """Each live reader makes the history's thread read all new messages."""
+        node = self.node(DEFINED)
+        publisher = self.publisher(node)
+        for _ in range(8):
+            self.connected(node, timeout=60).subscribe([f"$history/0s/t/{n}" for n in range(32)])
+        publisher.send(wire.publish("t/a", bytes(20)) * 20000)
+        publisher.publish("t/last", b"kept", 1)
+        node.stop()
+        self.assertEqual(payloads(self.reader(node.start(), "$history/all/t/last"), 1), [b"kept"])
+
     def test_readers_count_as_subscriptions(self) -> None:
         for key in ("mqtt", "limits.user", "limits.tenant"):
             node = self.node({"histories.h.topic": "#", "mqtt.client_attrs": {"tenant": "acme"}, f"{key}.max_subscriptions": 2})
