@@ -302,6 +302,8 @@ class Reviews(SourceCase, PartitionCase):
         nodes[1].kill()
         self.root.publish("m/new", b"second", qos=1)
         self.await_(lambda: stays.recv_publish(timeout=40).payload == b"second")
+        nodes.await_state("degraded")
+        self.ctl("sessions", "show", ids[1])      # waits until this session's partition has been loaded, too
         self.assertRegex(self.ctl("why", "client", ids[1], "topic", "n"), "the user of this session has been deleted")
 
     def test_a_deletion_reaches_the_sessions_of_a_node_that_has_just_died(self) -> None:
