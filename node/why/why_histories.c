@@ -41,8 +41,6 @@ static void histories_search(struct shard *sh, void *ctx)
 json_t *why_histories_part(const struct admin_env *env, const struct why_query *q)
 {
     struct history_search s = {q, json_array()};
-    for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
-        if (histories_exist(env->conf.node, i))
-            shard_ask(env->conf.io, i, histories_search, &s);
+    shards_ask_if(env->conf.io, env->conf.node, histories_exist, histories_search, &s);
     return s.rows;
 }

@@ -75,9 +75,7 @@ static void backlogs_call(struct shard *sh, void *rows)
 json_t *backlog_rows(const struct admin_env *env)
 {
     json_t *rows = json_array();
-    for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
-        if (backlogs_exist(env->conf.node, i))
-            shard_ask(env->conf.io, i, backlogs_call, rows);
+    shards_ask_if(env->conf.io, env->conf.node, backlogs_exist, backlogs_call, rows);
     return rows;
 }
 

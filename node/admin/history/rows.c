@@ -54,9 +54,7 @@ static void rows_of_shard(struct shard *sh, void *rows)
 json_t *history_rows_local(const struct admin_env *env)
 {
     json_t *rows = json_object();
-    for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
-        if (histories_exist(env->conf.node, i))
-            shard_ask(env->conf.io, i, rows_of_shard, rows);
+    shards_ask_if(env->conf.io, env->conf.node, histories_exist, rows_of_shard, rows);
     return rows;
 }
 

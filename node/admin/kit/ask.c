@@ -88,6 +88,15 @@ enum reason shard_ask_stored(struct io *io, uint32_t worker, void (*fn)(struct s
     return ask(io, worker, ask_run_stored, &(struct ask){.fn = fn, .arg = arg});
 }
 
+void shards_ask_if(struct io *io, const struct node *node,
+                   bool (*applies)(const struct node *n, uint32_t shard),
+                   void (*fn)(struct shard *sh, void *arg), void *arg)
+{
+    for (uint32_t i = 0; i < io_workers(io); i++)
+        if (applies(node, i))
+            shard_ask(io, i, fn, arg);
+}
+
 struct session_search {
     struct bytes client_id;
     bool is_found;
@@ -122,9 +131,7 @@ static void queues_visit(struct shard *sh, void *arg)
 void bridge_queues_ask(struct io *io, const struct node *node,
                        void (*fn)(void *ctx, const struct bridge_queue_info *info), void *ctx)
 {
-    for (uint32_t i = 0; i < io_workers(io); i++)
-        if (bridge_queues_exist(node, i))
-            shard_ask(io, i, queues_visit, &(struct queue_visit){fn, ctx});
+    shards_ask_if(io, node, bridge_queues_exist, queues_visit, &(struct queue_visit){fn, ctx});
 }
 
 struct gate_change {

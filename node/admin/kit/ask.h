@@ -14,6 +14,10 @@ void shard_ask(struct io *io, uint32_t worker, void (*fn)(struct shard *sh, void
 /* The same, and returns when what fn has changed is stored: RC_SUCCESS, or why it is not. */
 enum reason shard_ask_stored(struct io *io, uint32_t worker, void (*fn)(struct shard *sh, void *arg),
                              void *arg);
+/* Runs shard_ask() on each shard for which applies() is true, one after the other. */
+void shards_ask_if(struct io *io, const struct node *node,
+                   bool (*applies)(const struct node *n, uint32_t shard),
+                   void (*fn)(struct shard *sh, void *arg), void *arg);
 /* The worker to ask about a client's session: the one with its local session, or else that of its partition.
  */
 uint32_t session_worker(struct io *io, const struct node *node, struct bytes client_id);

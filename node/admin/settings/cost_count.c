@@ -240,9 +240,7 @@ static void messages_count(const struct admin_env *env, const json_t *losses, js
     json_object_foreach (json_object_get(losses, "clean_bridges"), name, loss)
         cost_add(counts, COST_BRIDGE_SESSION_DELETED, bytes_str(name), 1);
     bridge_queues_ask(env->conf.io, env->conf.node, on_bridge_queue, &census);
-    for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
-        if (backlogs_exist(env->conf.node, i))
-            shard_ask(env->conf.io, i, backlogs_visit, &census);
+    shards_ask_if(env->conf.io, env->conf.node, backlogs_exist, backlogs_visit, &census);
 }
 
 /* ---- histories ---- */
@@ -271,9 +269,7 @@ static void histories_count(const struct admin_env *env, const json_t *losses, j
 {
     struct queue_census census = {losses, counts};
     json_put(counts, "history_topics", json_object());
-    for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
-        if (histories_exist(env->conf.node, i))
-            shard_ask(env->conf.io, i, histories_visit, &census);
+    shards_ask_if(env->conf.io, env->conf.node, histories_exist, histories_visit, &census);
 }
 
 json_t *cost_count(const struct admin_env *env, const json_t *values)
