@@ -55,7 +55,7 @@ bool placeholder_parse(struct bytes text, unsigned kinds, struct placeholder *ou
 bool placeholder_next(struct bytes *text, unsigned kinds, struct placeholder *out);
 /* Returns a view of the client's value. p is NULL if there is none. */
 struct bytes placeholder_value(const struct placeholder *p, const struct client_values *v);
-/* The same for a topic, where an attribute that fails attr_value_is_level() counts as missing. */
+/* Returns the client's value for a topic. An attribute that fails attr_value_is_level() counts as missing. */
 struct bytes placeholder_value_in_topic(const struct placeholder *p, const struct client_values *v);
 
 bool template_has(struct bytes template, unsigned kinds);

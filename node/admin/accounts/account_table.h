@@ -109,7 +109,7 @@ json_t *account_item(enum account_kind kind, const char *name, struct account_ve
 /* The version in an item; borrowed. */
 struct account_version account_item_version(const json_t *item);
 void account_table_items(const struct account_table *t, json_t *out);
-/* The same for the same records, in hex. Lineages are not in it: earlier releases have none. */
+/* Writes a digest of the records, in hex. Lineages are not in it: earlier releases have none. */
 void account_table_digest(const struct account_table *t, char out[ACCOUNT_DIGEST_N]);
 
 #endif

@@ -70,7 +70,7 @@ static bool word_end(struct filler *f)
     return is_added;
 }
 
-/* What a placeholder stands for. */
+/* The value of a login that a placeholder of the query stands for. */
 struct parameter {
     enum login_value value;
     struct bytes attr; /* the name, with LOGIN_ATTRS */

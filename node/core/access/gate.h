@@ -60,7 +60,7 @@ bool gate_lets_will(struct shard *sh, struct session *s, const struct message_in
 bool gate_lets_pass(struct shard *sh, const struct publication *p, struct subscription *sub);
 /* May the session see this topic, whichever subscription it came by? */
 bool gate_lets_reach(struct shard *sh, struct session *s, struct bytes topic);
-/* The same for the reader of a history. is_granted: as gate_subscribe() has said of its filter. */
+/* May the reader of a history see this topic? is_granted: as gate_subscribe() has said of its filter. */
 bool gate_lets_reach_granted(struct shard *sh, struct session *s, struct bytes topic, bool is_granted);
 
 /* What rules and the server say of a topic before features are asked: nothing is counted or logged. Not open:

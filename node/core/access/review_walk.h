@@ -22,7 +22,7 @@ void reviews_on_answer(struct shard *sh, void *review);
 
 /* Holds all connections against the bans; the first slice of them at once. */
 void reviews_on_ban(struct shard *sh);
-/* The same for a change of a listener's client_attrs or publisher_properties. */
+/* Reviews all connections after a change of a listener's client_attrs or publisher_properties. */
 void reviews_on_attrs(struct shard *sh);
 
 /* The next four make up for a change that a walk would miss. */

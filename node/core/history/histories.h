@@ -11,7 +11,7 @@ struct partition;
 struct shard;
 
 void histories_init(struct shard *sh);
-/* Also after a change of the settings. */
+/* The shard calls this at each tick, and after a change of the settings. */
 void histories_tick(struct shard *sh);
 void histories_end_turn(struct shard *sh);
 /* Has all messages committed that nobody waits for: those of a partition, or with NULL the local ones. */

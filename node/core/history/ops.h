@@ -22,7 +22,7 @@ struct history_ops {
     void *ctx;
     /* Runs the scan on another thread, and mails the job to history_on_scanned(). */
     void (*scan)(void *ctx, struct history_job *job);
-    /* Of the local or the replicated store: its bytes in use, and how many it can have before it refuses. */
+    /* Reports the bytes that the local or replicated store uses, and how many it takes before it refuses. */
     void (*usage)(void *ctx, bool is_local, uint64_t *used, uint64_t *max);
 };
 

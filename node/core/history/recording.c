@@ -9,7 +9,8 @@
 #include "node/core/session/persist.h"
 #include "node/core/session/queue_chunk.h"
 
-/* Of messages that nobody waits for. With a tick and the commit itself, they are stored within a second. */
+/* The limits for unstored messages that nobody waits for. With a tick and the commit itself, they are stored
+ * within a second. */
 enum { FLUSH_MS = 800, FLUSH_BYTES = 256 << 10, UNSTORED_BYTES_MAX = 8 << 20 };
 
 uint64_t history_clock(const struct shard *sh)

@@ -91,7 +91,7 @@ struct session {
     char id[];
 };
 
-/* Whether the broker has made it for itself. Lists, counts and events leave such a session out. */
+/* A hidden session is one that the broker has made for itself. Lists, counts and events leave it out. */
 static inline bool session_is_hidden(const struct session *s)
 {
     return s->is_backlog || s->is_history;
