@@ -19,6 +19,22 @@
 #include <sodium.h>
 #include <stdlib.h>
 
+/* Returns why a client of this listener may not use the id, or NULL if it may. */
+static const char *client_id_reservation(const struct settings *set, struct bytes id)
+{
+    static const char for_backlogs[] =
+        "Client Identifiers that begin with " BACKLOG_ID_PREFIX " are reserved for shared subscriptions";
+    if (client_id_is_bridge(id) && !set->is_for_bridges)
+        return "Client Identifiers that begin with " BRIDGE_ID_PREFIX " are reserved for bridges";
+    if (client_id_is_backlog(id))
+        return for_backlogs;
+    if (client_id_has_tenant_prefix(id))
+        return "Client Identifiers that begin with " TENANT_ID_PREFIX " are reserved for tenants";
+    if (client_id_is_history(id))
+        return "Client Identifiers that begin with " HISTORY_PREFIX " are reserved for histories";
+    return NULL;
+}
+
 /* The reason for which the listener's settings or the standard refuse this CONNECT; RC_SUCCESS: none. */
 static enum reason connect_judge(const struct conn *c, const struct connect *k, const char **text)
 {
@@ -33,21 +49,9 @@ static enum reason connect_judge(const struct conn *c, const struct connect *k, 
         *text = "The Client Identifier is too long";
         return RC_CLIENT_ID_NOT_VALID;
     }
-    if (client_id_is_bridge(k->client_id) && !set->is_for_bridges) {
-        *text = "Client Identifiers that begin with " BRIDGE_ID_PREFIX " are reserved for bridges";
-        return RC_CLIENT_ID_NOT_VALID;
-    }
-    if (client_id_is_backlog(k->client_id)) {
-        *text =
-            "Client Identifiers that begin with " BACKLOG_ID_PREFIX " are reserved for shared subscriptions";
-        return RC_CLIENT_ID_NOT_VALID;
-    }
-    if (client_id_has_tenant_prefix(k->client_id)) {
-        *text = "Client Identifiers that begin with " TENANT_ID_PREFIX " are reserved for tenants";
-        return RC_CLIENT_ID_NOT_VALID;
-    }
-    if (client_id_is_history(k->client_id)) {
-        *text = "Client Identifiers that begin with " HISTORY_PREFIX " are reserved for histories";
+    const char *reserved = client_id_reservation(set, k->client_id);
+    if (reserved) {
+        *text = reserved;
         return RC_CLIENT_ID_NOT_VALID;
     }
     if ((k->client_id.n == 0 || c->is_id_assigned) &&
