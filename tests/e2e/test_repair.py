@@ -286,11 +286,11 @@ class RepairTest(PartitionCase):
     def random_bits_check(self, rng: random.Random) -> None:
         nodes = self.stopped_cluster()
         for node in nodes:
-            for client_id in rng.sample(IDS, 3):
+            # The messages are found first: a flipped bit may be in the next one.
+            for places in [places_of(node, client_id) for client_id in rng.sample(IDS, 3)]:
                 # The same place near a message, in the page that is in use and in its older versions: a value, a key or a head.
                 distance = rng.randrange(-400, 400)
-                flip(node, sorted({p + distance for p in places_of(node, client_id) if (p + distance) // PAGE_BYTES == p // PAGE_BYTES}),
-                     rng.randrange(8))
+                flip(node, sorted({p + distance for p in places if (p + distance) // PAGE_BYTES == p // PAGE_BYTES}), rng.randrange(8))
         nodes.start()
         got = {client_id: self.fetch(nodes[0], client_id) for client_id in IDS}
         for client_id, (_, payloads) in got.items():
