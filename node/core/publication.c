@@ -3,7 +3,14 @@
 
 #include "node/core/conn.h"
 #include "node/core/session/pending.h"
+#include "node/core/session/session.h"
 #include "node/core/shard_i.h"
+
+struct partition *publication_partition(const struct publication *p)
+{
+    const struct session *s = publication_session(p);
+    return s ? session_partition(s) : NULL;
+}
 
 struct msg *publication_msg(struct shard *sh, struct publication *p)
 {
@@ -43,7 +50,8 @@ struct pending *publication_wait(struct publication *p)
 
 struct pending *publication_wait_for_result(struct publication *p)
 {
-    return p->conn && p->conn->version == MQTT_V5 ? publication_wait(p) : NULL;
+    const struct conn *publisher = publication_original(p)->conn;
+    return publisher && publisher->version == MQTT_V5 ? publication_wait(p) : NULL;
 }
 
 void publication_release(struct shard *sh, struct publication *p, enum reason code)

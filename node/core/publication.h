@@ -13,6 +13,7 @@
 #include "proto/topic/topic.h"
 
 struct conn;
+struct partition;
 struct pending;
 struct rxframe;
 struct session;
@@ -33,16 +34,17 @@ enum {
 };
 
 struct publication {
-    struct message_in m;     /* views that live while the publication does */
-    struct bytes raw;        /* the packet as it came, when it can serve as a form; else empty */
-    struct msg *msg;         /* the counted copy, once made; the publication's ref */
-    struct conn *conn;       /* the publisher's, to be acknowledged; NULL: nobody's */
-    struct session *by;      /* whose it is, also as a will; NULL: no client's of this shard */
-    struct pending *pending; /* once somebody waits; the publication's ref */
-    uint64_t origin;         /* session number of the publisher; 0: none; see publication_origin() */
-    uint64_t uid;            /* of the message in the cluster; 0: none was needed yet */
-    uint64_t delayed_id;     /* of a delayed message with QoS 2, see partition/stream/receipts.h; else 0 */
-    struct rxframe *rx;      /* came from a peer by this frame, and an answer is wanted */
+    struct message_in m;               /* views that live while the publication does */
+    struct bytes raw;                  /* the packet as it came, when it can serve as a form; else empty */
+    struct msg *msg;                   /* the counted copy, once made; the publication's ref */
+    struct conn *conn;                 /* the publisher's, to be acknowledged; NULL: nobody's */
+    struct session *by;                /* whose it is, also as a will; NULL: no client's of this shard */
+    const struct publication *trigger; /* of a republished message, see publication_bind(); else NULL */
+    struct pending *pending;           /* once somebody waits; the publication's ref */
+    uint64_t origin;     /* session number of the publisher; 0: none; see publication_origin() */
+    uint64_t uid;        /* of the message in the cluster; 0: none was needed yet */
+    uint64_t delayed_id; /* of a delayed message with QoS 2, see partition/stream/receipts.h; else 0 */
+    struct rxframe *rx;  /* came from a peer by this frame, and an answer is wanted */
     uint32_t rx_index;
     uint32_t id_age; /* plugins know the message by the uid that is so much older; msg has it, once made */
     uint64_t client_hash; /* of the publisher's client id, for shared subscriptions */
@@ -92,7 +94,7 @@ static inline uint32_t publication_hops(uint64_t origin)
 /* All but its message. In pieces: the compiler makes a slow string instruction of a larger one. */
 static inline void publication_clear(struct publication *p)
 {
-    enum { PIECE = 48, BEGIN = sizeof p->m, REST = sizeof *p - BEGIN - 2 * PIECE };
+    enum { PIECE = 64, BEGIN = sizeof p->m, REST = sizeof *p - BEGIN - 2 * PIECE };
     char *at = (char *)p + BEGIN;
     _Static_assert(REST <= PIECE, "one line more");
     memset(at, 0, PIECE);
@@ -129,10 +131,32 @@ static inline enum reason publication_judge(const struct settings *set, const st
     return RC_SUCCESS;
 }
 
+/* A will, and QoS 2 from a persistent session, are not published again after their session's next commit. So
+ * a message that a rule republishes from such a trigger has to be in that commit too. */
+static inline void publication_bind(struct publication *p, const struct publication *trigger)
+{
+    if (!p->m.qos || !trigger->by || (trigger->conn && !trigger->hold))
+        return;
+    p->trigger = trigger;
+    p->hold = trigger->hold;
+}
+
+/* Returns the trigger that p is bound to, or else p. */
+static inline const struct publication *publication_original(const struct publication *p)
+{
+    return unlikely(p->trigger != NULL) ? p->trigger : p;
+}
+
+/* Returns the session with whose commit the message is stored, or NULL. */
+static inline struct session *publication_session(const struct publication *p)
+{
+    return publication_original(p)->by;
+}
+
 /* Nobody would send it again, and the store has it no longer: wherever it goes, it is to be on disk first. */
 static inline bool publication_is_will(const struct publication *p)
 {
-    return p->by && !p->conn && p->m.qos;
+    return publication_session(p) && !publication_original(p)->conn && p->m.qos;
 }
 
 /* What its publisher is told, once it is delivered. */
@@ -149,6 +173,8 @@ static inline enum reason publication_result(const struct publication *p)
     return p->refused && !p->receivers && !p->failed ? RC_QUOTA_EXCEEDED : publication_told(p);
 }
 
+/* Returns the partition of publication_session(), or NULL. */
+struct partition *publication_partition(const struct publication *p);
 /* The counted copy, made when first asked for; NULL: no memory. A borrowed view. */
 struct msg *publication_msg(struct shard *sh, struct publication *p);
 /* The publisher's acknowledgement has to wait: a new reference to its pending; NULL when nobody is to be

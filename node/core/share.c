@@ -136,7 +136,7 @@ static void to_stream(struct shard *sh, struct publication *p, const struct rout
 /* A replicated session's messages go by streams only, wherever the member is. */
 static void to_node(struct shard *sh, struct publication *p, struct route *r, uint32_t pick)
 {
-    if (p->by && p->by->partition)
+    if (publication_partition(p))
         to_stream(sh, p, r, (struct destinations){.is_here = true}, pick);
     else
         share_deliver_on_node(sh, p, r, pick);
@@ -145,7 +145,7 @@ static void to_node(struct shard *sh, struct publication *p, struct route *r, ui
 static void to_peer(struct shard *sh, struct publication *p, struct route *r, uint32_t slot, uint32_t pick)
 {
     uint32_t peer = sh->node->peers.slot_peer[slot];
-    if (p->by && p->by->partition)
+    if (publication_partition(p))
         to_stream(sh, p, r, (struct destinations){.peers = 1ull << peer}, pick);
     else
         forward_shared(sh, p, r, peer);
@@ -255,7 +255,7 @@ static void deliver(struct shard *sh, struct publication *p, struct route *r, ui
     const uint32_t here = online_here(sh->node, r), mine = online_at(r, sh->number);
     const bool is_local = sh->settings->share_strategy == SHARE_LOCAL;
     const bool are_all_mine = mine == here && !route_peers(r) && !route_partitions(r);
-    if (mine && (is_local || are_all_mine) && !(p->by && p->by->partition)) {
+    if (mine && (is_local || are_all_mine) && !publication_partition(p)) {
         to_member(sh, p, &sh->subs, r, choose(sh, p, r, mine));
         return;
     }

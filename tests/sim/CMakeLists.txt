@@ -81,6 +81,9 @@ covey_scenarios(sim_retained scenario_retained.c
 covey_scenarios(sim_wills scenario_wills.c
   its_node_dies its_node_starts_again its_node_starts_again_with_it_on_its_way its_node_dies_a_moment_later a_single_node_dies_a_moment_later
   its_node_dies_behind_the_connack it_comes_back_elsewhere its_node_is_cut_off its_keeper_is_back it_comes_before_what_follows)
+covey_scenarios(sim_rules scenario_rules.c
+  republished_once_in_a_cluster republished_once_on_a_single_node will_republished_in_a_cluster will_republished_on_a_single_node)
+target_link_libraries(sim_rules PRIVATE node_rules_engine)
 
 # Membership alone, with many nodes.
 add_executable(swim_sim swim_main.c)

@@ -239,15 +239,26 @@ void actor_subscribe(struct actor *a, const char *filter, unsigned qos)
         stage_until(a->stage, has_suback, a, WAIT_MS, "SUBACK");
 }
 
-void actor_publish(struct actor *a, const char *topic, uint32_t number, unsigned qos)
+static void last_number_send(struct actor *a, const char *topic, unsigned qos, bool is_dup)
 {
     char payload[16];
+    snprintf(payload, sizeof payload, "%u", a->number_of[a->next_id]);
+    wire_publish(&a->pipe->up, VERSION, topic, payload, qos, false, is_dup, qos ? a->next_id : 0);
+}
+
+void actor_publish(struct actor *a, const char *topic, uint32_t number, unsigned qos)
+{
     if (!a->pipe)
         return;
-    snprintf(payload, sizeof payload, "%u", number);
     a->next_id = (uint16_t)(a->next_id % 65000 + 1);
     a->number_of[a->next_id] = number;
-    wire_publish(&a->pipe->up, VERSION, topic, payload, qos, false, false, qos ? a->next_id : 0);
+    last_number_send(a, topic, qos, false);
+}
+
+void actor_publish_again(struct actor *a, const char *topic, unsigned qos)
+{
+    if (a->pipe)
+        last_number_send(a, topic, qos, true);
 }
 
 void actor_retain(struct actor *a, const char *topic, const char *payload)

@@ -62,6 +62,8 @@ void actor_subscribe_begin(struct actor *a, const char *filter, unsigned qos);
 void actor_subscribe(struct actor *a, const char *filter, unsigned qos); /* waits for the SUBACK */
 /* The number is the payload. Does not wait. */
 void actor_publish(struct actor *a, const char *topic, uint32_t number, unsigned qos);
+/* Repeats its last PUBLISH, with the same packet id and with DUP. */
+void actor_publish_again(struct actor *a, const char *topic, unsigned qos);
 void actor_retain(struct actor *a, const char *topic, const char *payload);
 /* Fails unless it got the numbers [0, n) once each and in order, within ms. */
 void actor_expect_all(struct actor *a, uint32_t n, uint64_t ms);

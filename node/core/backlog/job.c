@@ -48,8 +48,8 @@ bool backlog_is_wanted(struct shard *sh, const struct route *r)
 
 bool job_needs_backlog(struct shard *sh, const struct publication *p, const struct route *r)
 {
-    return p->hold && p->m.qos == 2 && sh->partitions && p->by && !p->by->partition &&
-           route_takes_backlog(r) &&
+    return p->hold && p->m.qos == 2 && sh->partitions && publication_session(p) &&
+           !publication_partition(p) && route_takes_backlog(r) &&
            !(sh->partitions->outage.is_local >> backlog_place(sh, route_name(r)) & 1);
 }
 

@@ -56,10 +56,10 @@ static struct pending *copy_wait(const struct shard *sh, struct publication *p, 
 {
     if (!p || !p->m.qos || !peers_any(&sh->node->peers))
         return NULL;
-    struct partition *partition = p->by ? session_partition(p->by) : NULL;
+    struct partition *partition = publication_partition(p);
     if (!partition)
         return publication_wait(p);
-    session_await_store(p->by, publication_wait(p));
+    session_await_store(publication_session(p), publication_wait(p));
     return retained_row_put(partition, c);
 }
 

@@ -79,6 +79,7 @@ static bool republish(struct shard *sh, struct publication *trigger, const struc
     struct publication p;
     publication_clear(&p);
     p.m = f->m;
+    publication_bind(&p, trigger);
     p.pending = publication_wait(trigger);
     p.origin = origin_in_tenant(publication_origin(f->hops), f->tenant_mount);
     p.client_hash = trigger->client_hash;

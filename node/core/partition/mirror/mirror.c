@@ -125,9 +125,9 @@ void mirror_await(struct shard *sh, struct pending *pending)
 void mirror_put(struct shard *sh, struct publication *p, enum store_table table, struct bytes key,
                 struct bytes value)
 {
-    struct partition *home = p->by ? session_partition(p->by) : NULL;
+    struct partition *home = publication_partition(p);
     /* After the partition's next commit, no leader would publish such a message again. */
-    if (home && (p->m.qos == 2 || publication_is_will(p)) &&
+    if (home && (publication_original(p)->m.qos == 2 || publication_is_will(p)) &&
         value.n <= partitions_message_bytes_max(&sh->node->peers)) {
         interim_put(home, publication_wait(p), &(struct piece_entry){PIECE_PUT, table, key, value});
         return;

@@ -26,7 +26,7 @@ static enum reason refusal_of(const struct source *s, const struct publication *
     const bool is_too_large = (p->m.qos || set->upgrade_qos || set->queue_qos0) &&
                               (size_t)p->m.topic.n + p->m.props.n + p->m.payload.n >
                                   partitions_message_bytes_max(&s->shard->node->peers);
-    if (!is_too_large && ((p->by && !p->conn) || !p->m.qos || source_has_room(s)))
+    if (!is_too_large && (publication_is_will(p) || !p->m.qos || source_has_room(s)))
         return RC_SUCCESS;
     return p->conn && p->conn->version != MQTT_V5 ? RC_IMPLEMENTATION_SPECIFIC : RC_QUOTA_EXCEEDED;
 }
@@ -58,7 +58,7 @@ static bool needs_outbox(const struct source *s, const struct publication *p, co
     if (s->partition)
         return p->m.qos == 2 || !p->conn;
     const struct partition_outage *outage = &s->shard->partitions->outage;
-    return publication_is_will(p) || (p->m.qos == 2 && p->by && session_is_persistent(p->by)) ||
+    return publication_is_will(p) || p->trigger || (p->m.qos == 2 && p->by && session_is_persistent(p->by)) ||
            (p->m.qos && to->partitions & (outage->is_local | outage->is_unknown));
 }
 
@@ -71,7 +71,7 @@ static bool source_is_closed(const struct source *s)
 void stream_publish(struct shard *sh, struct publication *p, const struct destinations *to,
                     const struct pick *pick)
 {
-    struct partition *from = p->by ? session_partition(p->by) : NULL;
+    struct partition *from = publication_partition(p);
     struct source *s = from ? &from->source : &sh->partitions->local;
     struct destinations left = *to;
     for (uint64_t peers = to->peers; peers; peers &= peers - 1)
@@ -120,7 +120,7 @@ static const char *obstacle_of(const struct shard *sh, const struct publication 
     const char *why = NULL;
     if (unlikely(peers_is_held(&sh->node->peers)))
         why = "The cluster is being merged into another one";
-    else if (unlikely(unknown & ~all->was_local) && !(p->by && p->by->partition) && !may_wait(sh, p, unknown))
+    else if (unlikely(unknown & ~all->was_local) && !publication_partition(p) && !may_wait(sh, p, unknown))
         why = "A partition has no leader, so its subscribers are not known";
     return why && (p->conn || p->pending) && !publication_hops(p->origin) ? why : NULL;
 }
@@ -128,7 +128,8 @@ static const char *obstacle_of(const struct shard *sh, const struct publication 
 void stream_route(struct shard *sh, struct publication *p, const struct match *match)
 {
     const struct peers *peers = &sh->node->peers;
-    const bool is_replicated = p->by && p->by->partition;
+    const struct session *by = publication_session(p);
+    const bool is_replicated = by && by->partition;
     struct destinations to = {.partitions = match->partitions};
     const uint64_t unknown = p->m.qos ? partitions_unknown(sh->partitions, peers) : 0;
     const char *obstacle = p->m.qos ? obstacle_of(sh, p, unknown) : NULL;
@@ -139,7 +140,7 @@ void stream_route(struct shard *sh, struct publication *p, const struct match *m
     if (unlikely(sh->partitions->stale) && p->m.qos && !obstacle && !sh->partitions->outage.has_no_groups)
         to.partitions |= partitions_leaderless(sh, sh->partitions->stale);
     if (is_replicated) {
-        to.partitions |= 1ull << (p->by->partition - 1); /* its newest routes are not announced yet */
+        to.partitions |= 1ull << (by->partition - 1); /* its newest routes are not announced yet */
         to.peers = peers_of_slots(peers, match->peers);
         to.is_here = match->local_n || match->remote;
     }
