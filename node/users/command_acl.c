@@ -208,8 +208,8 @@ const struct command commands_acl[] = {
      "[--client ID] [--username U] [--cert N] [--address A] [--listener L] [--attr NAME=VALUE] "
      "publish|subscribe <topic>",
      "Say whether the ACL allows it, and which entry decides", 2, 12 + 2 * ATTRS_MAX, COMMAND_LOOKS, check},
-    {"acl", "add", "allow|deny all|user N|client ID publish|subscribe|all <topic>",
-     "Add an ACL entry on all nodes, as the dashboard does", 4, 6, COMMAND_CHANGES | COMMAND_REPLICATES,
+    {"acl", "add", "allow|deny all|user N|client ID publish|subscribe|all <topic> [--first]",
+     "Add an ACL entry on all nodes, as the dashboard does", 4, 7, COMMAND_CHANGES | COMMAND_REPLICATES,
      device_rule_add},
     {"acl", "del", "allow|deny all|user N|client ID publish|subscribe|all <topic>",
      "Delete such an ACL entry on all nodes", 4, 6, COMMAND_CHANGES | COMMAND_REPLICATES, device_rule_del},

@@ -10,6 +10,7 @@
 #include "node/io/access/acl_file.h"
 #include "node/io/devices/registry_rules.h"
 #include "proto/base/mem.h"
+#include "proto/topic/topic.h"
 
 #include <stdlib.h>
 
@@ -55,7 +56,9 @@ void device_rules_unused_put(struct call *c)
 /* allow|deny WHO publish|subscribe|all [eq] FILTER, as in a file. */
 struct written {
     struct registry_record who;
+    struct rules_line entry;
     struct buffer line;
+    bool is_first; /* it goes before the other entries of its name */
 };
 
 static bool who_read(struct call *c, struct registry_record *m, uint32_t *at)
@@ -91,8 +94,11 @@ static bool rule_read(struct call *c, struct written *w)
                                                    : 0;
     l.is_eq = at + 1 < c->args_n && strcmp(c->args[at], "eq") == 0;
     at += l.is_eq;
-    bool is_whole = (l.allows || strcmp(c->args[0], "deny") == 0) && l.actions && at + 1 == c->args_n;
+    w->is_first = at + 2 == c->args_n && strcmp(c->args[at + 1], "--first") == 0;
+    bool is_whole =
+        (l.allows || strcmp(c->args[0], "deny") == 0) && l.actions && at + 1 + w->is_first == c->args_n;
     l.filter = bytes_str(is_whole ? c->args[at] : "");
+    w->entry = l;
     if (!is_whole || !rules_line_put(&w->line, &l))
         call_fail(c, "An ACL entry is allow|deny all|user NAME|client ID publish|subscribe|all [eq] FILTER");
     else if (!rules_judge_all(bytes_of(w->line.p, w->line.n), &fault))
@@ -135,6 +141,33 @@ static void rules_put(struct call *c, const struct written *w, struct bytes a, s
     free(text);
 }
 
+const char device_entry_warning[] = "Warning: this entry";
+
+/* Whether one of the rules decides the opposite of `entry` on all of its topics. */
+static bool entry_is_overruled(const struct rules_line *entry, struct bytes rules)
+{
+    char *room = mem_alloc(rules.n + 1u);
+    bool is_overruled = false;
+    for (struct rules_line l; !is_overruled && rules_line_next(&rules, &l, room);)
+        is_overruled = l.allows != entry->allows && l.actions & entry->actions && !l.is_eq &&
+                       topic_filter_covers(l.filter, entry->filter);
+    free(room);
+    return is_overruled;
+}
+
+static void entry_add(struct call *c, const struct written *w, struct bytes rules)
+{
+    const struct bytes line = buffer_bytes(&w->line);
+    if (memmem(w->entry.filter.p, w->entry.filter.n, "//", 2))
+        text_printf(&c->out,
+                    "%s has an empty topic level. In a shell, write '${username}' in single quotes.\n",
+                    device_entry_warning);
+    if (!w->is_first && entry_is_overruled(&w->entry, rules))
+        text_printf(&c->out, "%s is overruled by an earlier one. Delete it, and add it with --first.\n",
+                    device_entry_warning);
+    rules_put(c, w, w->is_first ? line : rules, w->is_first ? rules : line);
+}
+
 static void change(struct call *c, bool is_new)
 {
     struct written w = {0};
@@ -149,7 +182,7 @@ static void change(struct call *c, bool is_new)
         else if (is_new && too_old)
             call_fail(c, too_old);
         else if (is_new)
-            rules_put(c, &w, rules, bytes_of(w.line.p, w.line.n));
+            entry_add(c, &w, rules);
         else if (!at)
             call_fail(c, "There is no such ACL entry among those of the dashboard: covey ctl acl list");
         else

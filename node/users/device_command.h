@@ -9,6 +9,9 @@
 /* In an answer, this precedes the advice to edit the configuration, which ends the answer. */
 extern const char device_unused_text[];
 
+/* The beginning of each warning in the answer of `acl add`. */
+extern const char device_entry_warning[];
+
 /* Says so when there are users that no listener lets in, and what to write to change that. */
 void device_users_unused_put(struct call *c);
 /* Says so when there are rules of the dashboard that nobody is judged by, and what to write to change that.

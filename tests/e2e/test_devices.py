@@ -207,6 +207,19 @@ class BesideFiles(DevicesCase):
         overridden = self.with_http({**CHEAP, "authentication.built_in_database": False})
         self.assertIn("{built_in_database: true}", at_terminal(overridden, "devices add a halle-7")[1])
 
+    def test_a_terminal_is_warned_of_an_entry_that_cannot_work(self) -> None:
+        self.needs_covey()
+        node = self.with_http({"authorization.built_in_database": True})
+        denial = "deny user greta subscribe a/secret/#"
+        self.assertEqual(at_terminal(node, "acl add allow user greta all a/#"), (0, "ok\n"))
+        self.assertIn("overruled by an earlier one", at_terminal(node, f"acl add {denial}")[1])
+        self.ctl(node, "acl", "del", *denial.split())
+        self.assertEqual(at_terminal(node, f"acl add {denial} --first"), (0, "ok\n"))
+        until(lambda: self.ctl(node, *"acl check --username greta subscribe a/secret/x".split()).startswith("deny by rule 1"), 20, node.log)
+        self.assertIn("empty topic level", at_terminal(node, "acl add allow all publish b//#")[1])
+        piped = node.cli(*"ctl acl add deny user greta publish a//b".split())
+        self.assertEqual((piped.stdout, piped.stderr), ("ok\n", ""))
+
     def test_files_and_database(self):
         self.needs_covey()
         node = self.with_http(CHEAP, start=False)

@@ -153,12 +153,14 @@ static const char *warning_prefix(const char *const *words, size_t n)
 {
     if (n > 1 && strcmp(words[0], "config") == 0 && strcmp(words[1], "set") == 0)
         return SETTING_WARNING;
+    if (n > 1 && strcmp(words[0], "acl") == 0 && strcmp(words[1], "add") == 0)
+        return device_entry_warning;
     const bool is_backup = n > 1 && strcmp(words[0], "backups") == 0 && strcmp(words[1], "create") == 0;
     return is_backup && !terminal_is_output() ? BACKUP_ACCESS_WARNING : NULL;
 }
 
-/* The lines of the answer that begin with `warning` go to stderr. Releases up to 0.3.0 print no warning about
- * access, so a script does not get that one. */
+/* The lines of the answer that begin with `warning` go to stderr. A script gets only the warnings about
+ * settings: the others would change the released output of a command that has succeeded. */
 static enum err warned_send(const struct config *conf, const char *const *words, size_t n,
                             const char *warning, int *status)
 {
@@ -168,7 +170,7 @@ static enum err warned_send(const struct config *conf, const char *const *words,
         end = line + strcspn(line, "\n");
         end += *end == '\n';
         FILE *out = strncmp(line, warning, strlen(warning)) == 0 ? stderr : terminal_answers();
-        if (out != stderr || isatty(STDERR_FILENO) || strcmp(warning, BACKUP_ACCESS_WARNING) != 0)
+        if (out != stderr || isatty(STDERR_FILENO) || strcmp(warning, SETTING_WARNING) == 0)
             fwrite(line, 1, (size_t)(end - line), out);
         fflush(out);
     }
@@ -220,10 +222,10 @@ static enum err command_send(const struct config *conf, const char *const *words
     const enum device_switch advised = switch_to_advise(conf, words, n);
     if (command_is_misused(words, (uint32_t)n))
         return misuse_send(conf, words, n, status);
-    if (warning)
-        return warned_send(conf, words, n, warning, status);
     if (advised != SWITCHES)
         return advised_send(conf, words, n, advised, status);
+    if (warning)
+        return warned_send(conf, words, n, warning, status);
     return ctl_call(conf->node.ctl_socket, words, n, silence_max_ms(words, n), terminal_answers(), status);
 }
 
