@@ -149,7 +149,8 @@ struct settings {
     const char *publisher_properties; /* the same, see publisher.h */
     const struct settings *listeners; /* the node's: those that new connections get */
     uint32_t listeners_n;
-    bool bypasses_tenants;    /* it has none, and admits the users of a listener that has */
+    /* A listener with tenants whose users can log in here without a tenant; NULL: there is none. */
+    const char *bypassed_listener;
     bool has_tenants;         /* client_attrs has the name `tenant` */
     uint32_t packet_size_max; /* bytes after which a packet is refused, fixed header included */
     uint16_t client_id_bytes_max;

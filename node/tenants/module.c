@@ -58,9 +58,10 @@ static void tenants_tick(struct admin_env *env, uint64_t wall_ms)
     const struct settings *node = node_settings(env->conf.node);
     for (uint32_t i = 0; i < node->listeners_n; i++) {
         const struct settings *l = &node->listeners[i];
-        if (l->bypasses_tenants)
+        if (l->bypassed_listener)
             alarm_on(&env->alarms, wall_ms, &tenant_alarms[ALARM_TENANTS_BYPASSED], l->listener,
-                     "Users of tenants can log in at the listener %s without their tenant", l->listener);
+                     "Users of the listener %s can log in at %s without their tenant", l->bypassed_listener,
+                     l->listener);
     }
 }
 

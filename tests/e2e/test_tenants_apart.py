@@ -301,6 +301,7 @@ class TurningOn(TenantsCase):
         node = self.node(self.settings({"listeners.ws.default.client_attrs": "{}"}))
         self.nodes = [node]
         until(lambda: "tenants_bypassed/ws:default" in node.ask("alarms"), WAIT, node.log)
+        self.assertIn("Users of the listener tcp:default can log in at ws:default", node.ask("alarms"))
         node.configure({**node.settings, "mqtt.client_attrs": None})
         self.assertIn("would lose its tenants", self.ctl("reload", status=1))
         node.stop()

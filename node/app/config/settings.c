@@ -199,7 +199,8 @@ struct settings settings_of_listener(const struct config *conf, const struct con
     s.publisher_properties = l->publisher_properties.list;
     s.has_tenants = l->has_tenants;
     for (size_t i = 0; i < conf->listeners_n; i++)
-        s.bypasses_tenants |= listener_bypasses(l, &conf->listeners[i]);
+        if (listener_bypasses(l, &conf->listeners[i]))
+            s.bypassed_listener = conf->listeners[i].id;
     s.packet_size_max = clamp32(l->max_packet_size);
     s.messages_rate_max = limit64(l->messages_rate);
     s.bytes_rate_max = limit64(l->bytes_rate);
