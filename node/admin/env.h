@@ -129,7 +129,7 @@ struct admin_conf {
     char *(*membership_set)(void *ctx, const struct json_t *values, struct bytes secret);
     void *reload_ctx;
     bool (*key_is_secret)(const char *path); /* of a key in a section, see secrets/setting_section.h */
-    bool is_conf_stale; /* the parts have restarted, with the configuration from the start of the process */
+    bool is_conf_stale; /* the parts have restarted, with the configuration of the last reload */
     uint64_t boot_wall_ms;
     uint32_t sys_interval_ms;  /* of $SYS; 0: not published */
     uint32_t sys_heartbeat_ms; /* of its uptime and datetime; 0: not published */

@@ -81,6 +81,7 @@ covey_library(NAME node_app
     cli/terminal.c
     boot.c
     reload.c
+    restart_diff.c
     salvage/access.c
     salvage/node_salvage.c
     salvage/sessions.c

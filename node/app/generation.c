@@ -18,14 +18,6 @@ static bool is_usable(const struct config_listener *l)
     return l->enable || !tls || config_has_tls_identity(&l->ssl);
 }
 
-static const struct config_listener *listener_find(const struct config *conf, const char *id)
-{
-    for (size_t i = 0; i < conf->listeners_n; i++)
-        if (strcmp(conf->listeners[i].id, id) == 0)
-            return &conf->listeners[i];
-    return NULL;
-}
-
 static const char *name_keep(json_t *names, const char *id)
 {
     if (!json_object_get(names, id))
@@ -74,7 +66,7 @@ struct generation *generation_new(const struct config *boot, json_t *names, cons
     g->listener_settings = mem_zalloc(n * sizeof *g->listener_settings);
     g->strings = mem_zalloc(n * sizeof *g->strings);
     for (size_t i = 0; i < conf->listeners_n; i++) {
-        const struct config_listener *l = &conf->listeners[i], *known = listener_find(boot, l->id);
+        const struct config_listener *l = &conf->listeners[i], *known = config_listener_find(boot, l->id);
         uint32_t at = g->listeners_n;
         if ((!known && !l->is_stored) || !is_usable(l))
             continue;

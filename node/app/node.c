@@ -360,7 +360,6 @@ static void parts_stop(struct parts *p)
     registry_free(p->registry);
     io_defer_barrier();
     store_close(p->store);
-    reload_free(p->reload);
 }
 
 /* SIGTERM, SIGINT and SIGHUP are waited for here; every thread started later inherits that they are blocked.
@@ -429,6 +428,11 @@ static int starts_run(const struct config *conf, const char *const *env, struct 
         p.may_heal = conf->cluster.enable && !has_tried_healing;
         p.reload = reload_new(conf, env, log);
         e = parts_run(&p, set);
+        struct config *reloaded = reload_end(p.reload);
+        if (reloaded) { /* the parts must not restart with logins that a reload has replaced */
+            config_free(owned);
+            conf = owned = reloaded;
+        }
         if (p.is_damaged && p.may_heal) {
             const enum err healing = node_heal(conf, log);
             has_tried_healing = true;

@@ -8,6 +8,7 @@
 #include "node/app/config/config_stored.h"
 #include "node/app/logger.h"
 #include "node/app/plugins.h"
+#include "node/app/restart_diff.h"
 #include "node/app/setting_info.h"
 #include "node/app/tenants_loss.h"
 #include "node/io/access/acl_file.h"
@@ -64,12 +65,6 @@ static void settings_show(struct reload *r)
 
 /* ---- what is different ---------------------------------------------------------------------------- */
 
-static void pin(struct reload *r, const char *path, const char *text)
-{
-    r->pins = mem_realloc(r->pins, (r->pins_n + 1) * sizeof *r->pins);
-    r->pins[r->pins_n++] = (struct config_pin){config_arena_str(r->arena, path), text};
-}
-
 static void change_add(struct reload *r, struct admin_change **list, size_t *n,
                        const struct config_item *before, const struct config_item *after)
 {
@@ -81,21 +76,16 @@ static void change_add(struct reload *r, struct admin_change **list, size_t *n,
     };
 }
 
-/* What the node cannot change while it runs stays as it was at the start. A listener that the file has no
- * more stays whole; one that is new there is as good as disabled. */
-static void on_fixed(void *ctx, const struct config_item *before, const struct config_item *after)
+static void on_fixed(void *ctx, const struct config_item *before, const struct config_item *after,
+                     const char *kept)
 {
     struct reload *r = ctx;
-    if (config_change_is_live(before, after))
-        return;
-    if (before && after && before->is_auto && after->is_auto)
-        return;
-    if (before && before->given)
-        pin(r, before->path,
-            before->key->type == CONFIG_PATH && !before->is_auto ? before->text : before->given);
-    else if (!before && strcmp(strrchr(after->path, '.'), ".enable") == 0)
-        pin(r, after->path, "false");
-    if ((before ? before : after)->origin != CONFIG_FROM_DEFAULT || (before && after))
+    const struct config_item *item = before ? before : after;
+    if (kept) {
+        r->pins = mem_realloc(r->pins, (r->pins_n + 1) * sizeof *r->pins);
+        r->pins[r->pins_n++] = (struct config_pin){config_arena_str(r->arena, item->path), kept};
+    }
+    if (before ? !after || strcmp(before->text, after->text) != 0 : item->origin != CONFIG_FROM_DEFAULT)
         change_add(r, &r->restart, &r->result.restart_n, before, after);
 }
 
@@ -214,7 +204,7 @@ static struct config *conf_read(struct reload *r)
     struct config *conf =
         file_read(r, &file, &report) ? file_load(r, &file, CONFIG_FILES_CHECKED, &report) : NULL;
     if (conf) {
-        config_diff(r->boot, conf, on_fixed, r);
+        restart_diff(r->boot, r->now->conf, conf, on_fixed, r);
         config_free(conf);
         conf = file_load(r, &file, CONFIG_FILES_IGNORED, &report);
     }
@@ -480,10 +470,10 @@ void reload_start(struct reload *r, const struct reload_parts *parts)
     tenants_loss_note(r->boot, r->log);
 }
 
-void reload_free(struct reload *r)
+struct config *reload_end(struct reload *r)
 {
-    if (!r)
-        return;
+    struct config *in_force = r->now->owned;
+    r->now->owned = NULL;
     generation_free(r->now);
     while (r->past) {
         struct generation *g = r->past;
@@ -497,4 +487,5 @@ void reload_free(struct reload *r)
     free(r->restart);
     free(r->pins);
     free(r);
+    return in_force;
 }

@@ -4,7 +4,7 @@
 
 /* Reads the configuration again while the node runs. All of it is checked first, with the files that it
  * names: passwords, rules, certificates. Then what is marked CONFIG_F_RELOAD changes and the rest stays as it
- * was at the start, as if the file still said so; or nothing changes at all. One thread, the admin's. */
+ * is (restart_diff.h), as if the file still said so; or nothing changes at all. One thread, the admin's. */
 
 #include "node/admin/reload.h"
 #include "node/app/generation.h"
@@ -18,10 +18,11 @@ struct supervisor;
 
 /* What the node starts with: boot, which outlives it, as is log, a logger's. env: of the process. */
 struct reload *reload_new(const struct config *boot, const char *const *env, struct log_sink *log);
-/* After the io, whose connections use what it keeps. NULL is fine. */
-void reload_free(struct reload *r);
+/* Frees r, after the io, whose connections use what it keeps. Returns the configuration in force, which the
+ * caller frees, or NULL if that is still `boot`. */
+struct config *reload_end(struct reload *r);
 const struct generation *reload_generation(const struct reload *r);
-/* Any thread may read the result until reload_free(). */
+/* Any thread may read the result until reload_end(). */
 const struct scrub_conf *reload_scrub_conf(const struct reload *r);
 /* For the admin, what is in force at the start. */
 const struct admin_reload *reload_shown(struct reload *r);

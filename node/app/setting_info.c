@@ -156,7 +156,9 @@ const struct admin_setting *settings_in_force(const struct config *boot, const s
     *n = 0;
     for (const struct config_item *old = boot->items; old < boot->items + boot->items_n; old++) {
         const struct config_item *fresh = config_item_find(now, old->path);
-        const struct config_item *item = config_change_is_live(old, fresh) ? fresh : old;
+        /* Any key of a listener may have changed while the listener was a cluster setting. */
+        const bool has_changed = old->listener != SIZE_MAX && (!fresh || strcmp(old->text, fresh->text) != 0);
+        const struct config_item *item = has_changed || config_change_is_live(old, fresh) ? fresh : old;
         if (item && item->given)
             all[(*n)++] = setting_info(item == old ? boot : now, item, arena);
     }

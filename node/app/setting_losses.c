@@ -10,14 +10,6 @@
 
 #include <unistd.h>
 
-static const struct config_listener *listener_of_id(const struct config *conf, const char *id)
-{
-    for (const struct config_listener *l = conf->listeners; l < conf->listeners + conf->listeners_n; l++)
-        if (strcmp(l->id, id) == 0)
-            return l;
-    return NULL;
-}
-
 static uint32_t listener_logins(const struct config_listener *l)
 {
     uint32_t logins = l->allow_anonymous ? LOGIN_ANONYMOUS : 0;
@@ -138,7 +130,7 @@ static bool attrs_change(const struct config_listener *before, const struct conf
 static json_t *listener_losses(const struct config *now, const struct config *next,
                                const struct config_listener *before)
 {
-    const struct config_listener *after = listener_of_id(next, before->id);
+    const struct config_listener *after = config_listener_find(next, before->id);
     const bool is_dynamic = before->is_stored || (after && after->is_stored);
     const bool is_removed = is_dynamic && !after;
     const bool is_disabled = is_dynamic && after && before->enable && !after->enable;
@@ -261,7 +253,7 @@ static json_t *addresses_try(const struct config *now, const struct config *next
 {
     json_t *trials = json_object();
     for (const struct config_listener *l = next->listeners; l < next->listeners + next->listeners_n; l++) {
-        const struct config_listener *before = listener_of_id(now, l->id);
+        const struct config_listener *before = config_listener_find(now, l->id);
         struct sockaddr_storage addr = {0};
         if (!l->is_stored || !l->enable ||
             (before && before->enable && strcmp(before->bind_text, l->bind_text) == 0))

@@ -174,6 +174,14 @@ const struct config_item *config_item_find(const struct config *conf, const char
     return NULL;
 }
 
+const struct config_listener *config_listener_find(const struct config *conf, const char *id)
+{
+    for (size_t i = 0; i < conf->listeners_n; i++)
+        if (strcmp(conf->listeners[i].id, id) == 0)
+            return &conf->listeners[i];
+    return NULL;
+}
+
 bool config_change_is_live(const struct config_item *before, const struct config_item *after)
 {
     if ((before && before->is_dynamic) || (after && after->is_dynamic))

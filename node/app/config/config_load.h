@@ -77,6 +77,8 @@ struct config_item {
 /* NULL when there is no such key. Items stand in the order of the key table, listeners
  * one by one behind the rest. */
 const struct config_item *config_item_find(const struct config *conf, const char *path);
+/* Returns the listener with an id such as "tcp:default", or NULL. */
+const struct config_listener *config_listener_find(const struct config *conf, const char *id);
 
 /* Whether a reload applies such a change of an item. One of the two may be NULL, for "not there". */
 bool config_change_is_live(const struct config_item *before, const struct config_item *after);
