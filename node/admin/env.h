@@ -106,7 +106,8 @@ struct admin_conf {
     const char *log_file; /* NULL: the log goes elsewhere */
     const struct admin_setting *settings;
     size_t settings_n;
-    const struct json_t *setting_faults; /* {KEY: why the cluster setting is left out}; may be NULL */
+    const struct json_t *incomplete_listeners; /* {ID: what it lacks}; NULL: there are none */
+    const struct json_t *setting_faults;       /* {KEY: why the cluster setting is left out}; may be NULL */
     const struct json_t
         *setting_overrides; /* {KEY: where another key overrides it, or a part}; may be NULL */
     uint64_t token_idle_ms; /* a login that is not used for so long ends */

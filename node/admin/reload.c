@@ -11,6 +11,7 @@ void admin_conf_follow(struct admin_conf *conf, const struct admin_reload *r)
     conf->settings_n = r->settings_n;
     conf->setting_faults = r->setting_faults;
     conf->setting_overrides = r->setting_overrides;
+    conf->incomplete_listeners = r->incomplete_listeners;
     conf->sys_interval_ms = r->sys_interval_ms;
     conf->sys_heartbeat_ms = r->sys_heartbeat_ms;
     conf->password_cost = r->password_cost;

@@ -22,7 +22,8 @@ struct admin_reload {
     size_t restart_n;
     const struct admin_setting *settings; /* all that is in force; of a good one */
     size_t settings_n;
-    const struct json_t *setting_faults, *setting_overrides; /* as in struct admin_conf */
+    const struct json_t *setting_faults, *setting_overrides,
+        *incomplete_listeners; /* as in struct admin_conf */
     uint32_t sys_interval_ms;
     uint32_t sys_heartbeat_ms;
     struct password_cost password_cost;

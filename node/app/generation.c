@@ -68,13 +68,13 @@ struct generation *generation_new(const struct config *boot, json_t *names, cons
     for (size_t i = 0; i < conf->listeners_n; i++) {
         const struct config_listener *l = &conf->listeners[i], *known = config_listener_find(boot, l->id);
         uint32_t at = g->listeners_n;
-        if ((!known && !l->is_stored) || !is_usable(l))
+        if ((!known && !l->is_stored) || l->is_incomplete || !is_usable(l))
             continue;
         g->listener_settings[at] = settings_of_listener(conf, l);
         g->listener_settings[at].listener = name_keep(names, l->id);
         listener_conf_of(&g->listeners[at], l, &g->listener_settings[at], &g->strings[at]);
         g->listeners[at].name = g->listener_settings[at].listener;
-        g->listeners[at].is_dynamic |= known && known->is_stored;
+        g->listeners[at].is_dynamic |= known && (known->is_stored || known->is_incomplete);
         g->listeners_n++;
     }
     dashboard_listener_add(g);

@@ -2,6 +2,7 @@
 #include "node/app/node.h"
 
 #include "node/admin/admin.h"
+#include "node/admin/settings/setting_file.h"
 #include "node/app/cluster_move.h"
 #include "node/app/parts.h"
 #include "node/app/tenants_loss.h"
@@ -480,6 +481,11 @@ int node_run(const struct config *conf, const char *const *env, struct log_sink 
     const char *loss = tenants_loss_check_start(conf);
     if (loss) {
         LOG(log, LOG_ERROR, "node did not start error=\"%s\"", loss);
+        return 1;
+    }
+    if (conf->incomplete_listeners && !settings_await_begin(conf->node.data_dir)) {
+        LOG(log, LOG_ERROR, "node data not usable dir=\"%s\" error=\"%s\"", conf->node.data_dir,
+            strerror(errno));
         return 1;
     }
     signals_block(&set);

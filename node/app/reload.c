@@ -52,6 +52,7 @@ static void settings_show(struct reload *r)
     r->result.settings = settings_in_force(r->boot, r->now->conf, r->arena, &r->result.settings_n);
     r->result.setting_faults = r->now->conf->setting_faults;
     r->result.setting_overrides = r->now->conf->setting_overrides;
+    r->result.incomplete_listeners = r->now->conf->incomplete_listeners;
     r->result.sys_interval_ms = (uint32_t)r->now->conf->sys.sys_msg_interval_ms;
     r->result.sys_heartbeat_ms = (uint32_t)r->now->conf->sys.sys_heartbeat_interval_ms;
     r->result.password_cost.memory = r->now->conf->auth.argon2_memory;
@@ -166,6 +167,7 @@ static struct config_source source_make(const struct reload *r, const struct fil
         .text_n = f->n,
         .env = r->env,
         .is_root = geteuid() == 0,
+        .running = r->now->conf,
     };
 }
 

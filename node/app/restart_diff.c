@@ -31,7 +31,7 @@ static const char *listener_value_kept(const struct config_listener *l, const st
                                        const struct config_item *before, const struct config_item *after)
 {
     const struct config_listener *to = after ? &next->listeners[after->listener] : NULL;
-    if (l->is_stored || (to && to->is_stored))
+    if (l->is_stored || l->is_incomplete || (to && to->is_stored))
         return NULL;
     if (to && l->enable != to->enable && is_listener_key(before, ".enable"))
         return before->text;

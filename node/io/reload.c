@@ -34,8 +34,8 @@ static bool change_make(struct change *c, struct io *io, const struct io_listene
     }
     const struct io_listener_conf *before = &listener_conf(l)->c;
     *c = (struct change){.listener = l, .conf = listener_conf_new(conf)};
-    c->conf->c.file = before->file;
     if (!conf->is_dynamic && !before->is_dynamic) {
+        c->conf->c.file = before->file;
         c->conf->c.addr = before->addr;
         c->conf->c.is_enabled = before->is_enabled;
     }

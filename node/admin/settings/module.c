@@ -3,6 +3,7 @@
 #include "node/admin/api_parts.h"
 #include "node/admin/command.h"
 #include "node/admin/command/listings.h"
+#include "node/admin/health/health.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
 #include "node/admin/reload.h"
@@ -38,6 +39,38 @@ static const struct ctl_listing setting_listings[] = {
     {CTL_COMMAND("config", "get", "key node value from"), .flags = LISTING_ONE_ON_REQUEST},
     {0},
 };
+
+static const struct alarm_help incomplete_alarms[] = {
+    {
+        "Configuration and certificates",
+        "listener_incomplete",
+        LEVEL_CRITICAL,
+        "A new or restored node lacks a setting that a listener in its file needs. That listener is closed, "
+        "and /readyz answers 503.",
+        "Join the cluster that has the setting, or correct the file and reload.",
+    },
+    {0},
+};
+
+static void incomplete_judge(struct admin_env *env, struct health *h)
+{
+    const struct health_finding f = {.alarm = incomplete_alarms, .not_ready = "a listener lacks a setting"};
+    void *first = json_object_iter((json_t *)(uintptr_t)env->conf.incomplete_listeners);
+    if (first)
+        health_add(h, f, "A listener is closed until the file or a cluster setting completes it: %s",
+                   json_string_value(json_object_iter_value(first)));
+}
+
+/* The wait ends when the node could start with the file of the cluster settings. */
+static void await_end_try(struct admin_env *env)
+{
+    if (env->conf.incomplete_listeners || !env->stored_settings || !settings_are_awaited(env->conf.data_dir))
+        return;
+    json_t *pending = setting_values_pending(env->stored_settings);
+    if (!pending)
+        settings_await_end(env->conf.data_dir);
+    json_decref(pending);
+}
 
 static void settings_tick(struct admin_env *env, uint64_t wall_ms)
 {
@@ -81,6 +114,7 @@ static void *settings_start(struct admin_env *env)
 static void settings_ready(struct admin_env *env)
 {
     setting_table_apply(env->stored_settings);
+    await_end_try(env);
 }
 
 static void settings_module_free(struct admin_env *env)
@@ -96,7 +130,9 @@ const struct admin_module settings_module = {
     .commands = {commands_settings},
     .help_groups = {[HELP_CONFIGURATION] = "config"},
     .listings = setting_listings,
-    .alarms = {drift_alarms, setting_alarms},
+    .alarms = {drift_alarms, setting_alarms, incomplete_alarms},
+    .judge = incomplete_judge,
+    .on_reload = await_end_try,
     .tick = settings_tick,
     .serve = setting_cost_serve,
     .tables = {.table = settings_table},

@@ -56,3 +56,27 @@ bool setting_file_write(const char *data_dir, const json_t *values)
     free(text);
     return is_written;
 }
+
+static const char *awaited_path(char path[PATH_MAX], const char *data_dir)
+{
+    snprintf(path, PATH_MAX, "%s/" SETTING_AWAITED_FILE, data_dir);
+    return path;
+}
+
+bool settings_are_awaited(const char *data_dir)
+{
+    char path[PATH_MAX];
+    return access(awaited_path(path, data_dir), F_OK) == 0;
+}
+
+bool settings_await_begin(const char *data_dir)
+{
+    char path[PATH_MAX];
+    return file_replace(awaited_path(path, data_dir), bytes_str(""), 0600);
+}
+
+void settings_await_end(const char *data_dir)
+{
+    char path[PATH_MAX];
+    unlink(awaited_path(path, data_dir));
+}

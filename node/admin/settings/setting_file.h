@@ -25,4 +25,12 @@ json_t *setting_file_read(const char *data_dir);
 /* False: errno says why. */
 bool setting_file_write(const char *data_dir, const json_t *values);
 
+/* This file marks a new or restored node, whose listeners may depend on settings and switches that it does
+ * not have yet. It is removed when all listeners are complete. */
+#define SETTING_AWAITED_FILE "cluster_settings_awaited"
+bool settings_are_awaited(const char *data_dir);
+/* False: errno says why. */
+bool settings_await_begin(const char *data_dir);
+void settings_await_end(const char *data_dir);
+
 #endif

@@ -30,9 +30,9 @@ const char *cli_config_file(const struct cli *cli)
     return access(DEFAULT_FILE, F_OK) == 0 ? DEFAULT_FILE : NULL;
 }
 
-static struct config *load(const struct cli *cli, enum config_files files, struct config_report *report)
+static struct config_source cli_source(const struct cli *cli, enum config_files files)
 {
-    struct config_source source = {
+    return (struct config_source){
         .file = cli_config_file(cli),
         .env = cli->env,
         .is_root = geteuid() == 0,
@@ -40,14 +40,21 @@ static struct config *load(const struct cli *cli, enum config_files files, struc
         .is_default_file = !cli->config_file && !env_of(cli, "COVEY_CONFIG"),
         .reads_files = files == CONFIG_FILES_CHECKED,
     };
-    return config_load(&source, report);
 }
 
 struct config *cli_config_load(const struct cli *cli, enum config_files files)
 {
     struct config_report report;
     config_report_init(&report);
-    struct config *conf = load(cli, files, &report);
+    struct config_source source = cli_source(cli, files);
+    source.may_be_new_member = true;
+    struct config *conf = config_load(&source, &report);
+    if (report.errors && files == CONFIG_ERRORS_IGNORED) {
+        /* That load has skipped the cluster settings, with which the file may be correct. */
+        report.n = report.errors = 0;
+        source.files = CONFIG_FILES_IGNORED;
+        config_free(config_load(&source, &report));
+    }
     if (report.errors || files == CONFIG_FILES_CHECKED)
         config_report_print(&report, stderr);
     config_report_fini(&report);
@@ -70,7 +77,8 @@ static int check_and_print(const struct cli *cli, const char *named, bool loads_
         with_file.config_file = named;
     const char *file = cli_config_file(&with_file);
     config_report_init(&report);
-    struct config *conf = load(&with_file, CONFIG_FILES_CHECKED, &report);
+    const struct config_source source = cli_source(&with_file, CONFIG_FILES_CHECKED);
+    struct config *conf = config_load(&source, &report);
     if (conf && loads_libraries)
         config_libraries_check(conf->user_sources, conf->connectors, on_library_missing, &report);
     config_report_print(&report, stderr);

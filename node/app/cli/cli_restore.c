@@ -3,6 +3,7 @@
  * and moves it into the data directory when the whole file has proved sound. */
 #include "node/app/cli/cli_command.h"
 
+#include "node/admin/settings/setting_file.h"
 #include "node/app/cli/progress.h"
 #include "node/app/config/folder.h"
 #include "node/backup/missing_access.h"
@@ -214,10 +215,11 @@ static bool store_build(struct run *r, const struct config *conf, const char *di
     return e == OK ? is_whole : fail(dir, err_name(e));
 }
 
-/* The mark comes first, so that no crash leaves the store without it. */
+/* The marks come first, so that no crash leaves the store without them. */
 static bool store_install(const struct run *r, const char *scratch, const char *dir)
 {
-    return (missing_access_mark(dir, r->missing_access) && store_lmdb_move(scratch, dir)) ||
+    return (missing_access_mark(dir, r->missing_access) && settings_await_begin(dir) &&
+            store_lmdb_move(scratch, dir)) ||
            fail(dir, strerror(errno));
 }
 

@@ -358,6 +358,7 @@ struct config_listener {
     bool enable;
     bool is_stopped;
     bool is_stored;       /* a cluster setting is about it as a whole, so a reload applies all of its keys */
+    bool is_incomplete;   /* it is not opened, see config_stored_need() */
     bool is_loopback;     /* only this machine can reach it */
     bool allow_anonymous; /* of a client that no authentication has checked */
     bool anonymous_is_near;            /* because nobody else can connect: not through a proxy */
@@ -443,8 +444,9 @@ struct config {
     struct config_item *items;
     size_t items_n;
     struct config_arena *arena;
-    struct json_t *setting_faults;    /* {KEY: why the cluster setting is left out}; NULL: none is */
-    struct json_t *setting_overrides; /* {KEY: the key that overrides it or a part, and where}; likewise */
+    struct json_t *setting_faults;       /* {KEY: why the cluster setting is left out}; NULL: none is */
+    struct json_t *setting_overrides;    /* {KEY: the key that overrides it or a part, and where}; likewise */
+    struct json_t *incomplete_listeners; /* {ID: what it lacks}; likewise */
 };
 
 /* "tcp", "ssl", "ws", "wss", "unix". */

@@ -2,6 +2,7 @@
 /* Reads and checks client_attrs and publisher_properties, of the node and of each listener. */
 #include "node/app/config/config_build.h"
 
+#include "node/app/config/config_stored.h"
 #include "node/core/mount.h"
 #include "proto/base/check.h"
 #include "proto/base/padding.h"
@@ -141,13 +142,18 @@ static bool roots_are_nested(struct bytes a, struct bytes b)
     return b.p && a.n != b.n && (bytes_starts(a, b) || bytes_starts(b, a));
 }
 
-static const char *mountpoint_fault(const struct config *conf, const struct config_listener *l)
+static bool mountpoint_lacks_attr(const struct config_listener *l)
 {
-    const struct bytes root = mount_tenants_root(l->mountpoint);
     struct bytes rest = bytes_str(l->mountpoint);
     for (struct placeholder p; placeholder_next(&rest, PLACEHOLDER_ATTR, &p);)
         if (!attrs_find(bytes_str(l->client_attrs.list), p.name).p)
-            return "has an attribute that the listener's client_attrs does not name";
+            return true;
+    return false;
+}
+
+static const char *mountpoint_fault(const struct config *conf, const struct config_listener *l)
+{
+    const struct bytes root = mount_tenants_root(l->mountpoint);
     if (!l->has_tenants || !*l->mountpoint)
         return NULL;
     if (!root.p)
@@ -163,7 +169,10 @@ void config_attrs_check(struct config_build *b)
 {
     for (size_t i = 0; i < b->conf->listeners_n; i++) {
         const char *fault = mountpoint_fault(b->conf, &b->conf->listeners[i]);
-        if (fault)
-            config_build_note(b, CONFIG_ERROR, config_build_listener_item(b, i, "mountpoint"), fault);
+        const struct config_item *item = config_build_listener_item(b, i, "mountpoint");
+        if (mountpoint_lacks_attr(&b->conf->listeners[i]))
+            config_stored_need(b, item, "has an attribute that the listener's client_attrs does not name");
+        else if (fault)
+            config_build_note(b, CONFIG_ERROR, item, fault);
     }
 }

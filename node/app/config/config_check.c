@@ -272,6 +272,7 @@ void config_check(struct config_build *b)
     config_sso_check(b);
     for (size_t i = 0; i < b->conf->listeners_n; i++) {
         config_listener_check(b, i);
+        b->conf->listeners[i].enable &= !b->conf->listeners[i].is_incomplete;
         enabled += b->conf->listeners[i].enable;
     }
     if (enabled == 0)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_build.h"
 
+#include "node/app/config/config_stored.h"
 #include "node/app/config/settings.h"
 #include "node/core/mount.h"
 #include "node/io/access.h"
@@ -37,7 +38,7 @@ static void ssl_texts_check(struct config_build *b, size_t at)
         config_report_add(b->report, CONFIG_ERROR, "", options, "%s",
                           *s->key && !*s->cert ? "has a key without a cert"
                                                : "has a certificate both as text and as a file");
-    if (b->report->errors || !(l->is_stored || *s->cert) ||
+    if (b->report->errors || l->is_incomplete || !(l->is_stored || *s->cert) ||
         (has_files && b->source->files != CONFIG_FILES_CHECKED))
         return;
     listener_conf_of(&conf, l, &(struct settings){0}, &held);
@@ -70,25 +71,21 @@ static void ssl_check(struct config_build *b, size_t at)
     config_build_file_check(b, crlfile);
     config_build_file_check(b, config_build_listener_item(b, at, "ssl_options.psk_file"));
     if (l->ssl.verify == VERIFY_PEER && *cacertfile->text == 0 && !*l->ssl.cacert)
-        config_build_note(b, CONFIG_ERROR,
-                          l->is_stored ? config_build_listener_item(b, at, "ssl_options.cacert") : cacertfile,
-                          "must be given with ssl_options.verify verify_peer");
+        config_stored_need(
+            b, l->is_stored ? config_build_listener_item(b, at, "ssl_options.cacert") : cacertfile,
+            "must be given with ssl_options.verify verify_peer");
     if (l->ssl.verify == VERIFY_NONE && (*crlfile->text || *l->ssl.crl))
-        config_build_note(b, CONFIG_ERROR,
-                          *l->ssl.crl ? config_build_listener_item(b, at, "ssl_options.crl") : crlfile,
-                          "needs ssl_options.verify verify_peer");
+        config_stored_need(b, *l->ssl.crl ? config_build_listener_item(b, at, "ssl_options.crl") : crlfile,
+                           "needs ssl_options.verify verify_peer");
     if (l->ssl.verify == VERIFY_NONE && l->ssl.peer_cert_as_username != CERT_NAME_DISABLED)
-        config_build_note(b, CONFIG_ERROR,
-                          config_build_listener_item(b, at, "ssl_options.peer_cert_as_username"),
-                          "needs ssl_options.verify verify_peer");
+        config_stored_need(b, config_build_listener_item(b, at, "ssl_options.peer_cert_as_username"),
+                           "needs ssl_options.verify verify_peer");
     if (l->ssl.verify == VERIFY_NONE && l->ssl.peer_cert_as_clientid != CERT_NAME_DISABLED)
-        config_build_note(b, CONFIG_ERROR,
-                          config_build_listener_item(b, at, "ssl_options.peer_cert_as_clientid"),
-                          "needs ssl_options.verify verify_peer");
+        config_stored_need(b, config_build_listener_item(b, at, "ssl_options.peer_cert_as_clientid"),
+                           "needs ssl_options.verify verify_peer");
     if (l->ssl.verify == VERIFY_NONE && l->ssl.fail_if_no_peer_cert)
-        config_build_note(b, CONFIG_ERROR,
-                          config_build_listener_item(b, at, "ssl_options.fail_if_no_peer_cert"),
-                          "needs ssl_options.verify verify_peer");
+        config_stored_need(b, config_build_listener_item(b, at, "ssl_options.fail_if_no_peer_cert"),
+                           "needs ssl_options.verify verify_peer");
     ssl_texts_check(b, at);
 }
 
@@ -119,8 +116,8 @@ static void access_check(struct config_build *b, size_t at)
     list_judge(b, at, "access_rules", &l->access_rules, access_rule_judge);
     list_judge(b, at, "proxy_protocol_trusted", &l->proxy_protocol_trusted, access_net_judge);
     if (l->proxy_protocol && !l->proxy_protocol_trusted.n)
-        config_build_note(b, CONFIG_ERROR, config_build_listener_item(b, at, "proxy_protocol_trusted"),
-                          "must be given with proxy_protocol: who else could say whose connection it is");
+        config_stored_need(b, config_build_listener_item(b, at, "proxy_protocol_trusted"),
+                           "must be given with proxy_protocol: who else could say whose connection it is");
 }
 
 static void path_taken(struct config_build *b, size_t at, const char *by)
@@ -211,7 +208,7 @@ void config_listener_check(struct config_build *b, size_t at)
         return;
     }
     if (l->path ? !*l->path : l->bind.len == 0) {
-        config_build_note(b, CONFIG_ERROR, bind, "must be given: the address that the listener listens on");
+        config_stored_need(b, bind, "must be given: the address that the listener listens on");
         return;
     }
     if ((fault = mount_judge(l->mountpoint)))
@@ -227,7 +224,7 @@ void config_listener_check(struct config_build *b, size_t at)
         ssl_check(b, at);
     if (has_ws)
         ws_check(b, at);
-    if (!l->is_loopback && !l->allow_anonymous && !l->vet.n)
+    if (!l->is_loopback && !l->allow_anonymous && !l->vet.n && !l->is_incomplete)
         config_build_note(
             b, CONFIG_WARNING, bind,
             "can be reached from other machines, and no authentication is configured: clients are refused; "

@@ -160,6 +160,7 @@ void config_free(struct config *conf)
     config_arena_free(conf->arena);
     json_decref(conf->setting_faults);
     json_decref(conf->setting_overrides);
+    json_decref(conf->incomplete_listeners);
     free(conf->items);
     free(conf->listeners);
     free(conf);

@@ -147,8 +147,7 @@ static void step_resolve(struct config_build *b, size_t at, const char *name)
         if (step_is_configured(b->conf, l, (enum vet_step)i) && (is_this || is_auto))
             step_add(&l->vet, i);
         else if (is_this)
-            config_build_note(b, CONFIG_ERROR, item,
-                              config_arena_printf(b->conf->arena, "%s is not configured", name));
+            config_stored_need(b, item, config_arena_printf(b->conf->arena, "%s is not configured", name));
     }
     if (!found)
         config_build_note(b, CONFIG_ERROR, item,

@@ -76,6 +76,35 @@ void config_stored_apply(struct config_build *b)
     config_members_apply(b);
 }
 
+static bool may_be_incomplete(const struct config_build *b, const char *id)
+{
+    const char *dir = b->conf->node.data_dir;
+    if (b->source->running)
+        return json_object_get(b->source->running->incomplete_listeners, id) != NULL;
+    return settings_are_awaited(dir) || (b->source->may_be_new_member && !store_lmdb_exists(dir));
+}
+
+void config_stored_need(struct config_build *b, const struct config_item *item, const char *message)
+{
+    struct config *conf = b->conf;
+    struct config_listener *l = &conf->listeners[item->listener];
+    const bool is_of_cluster =
+        item->origin == CONFIG_FROM_CLUSTER || (l->is_stored && item->origin == CONFIG_FROM_DEFAULT);
+    if (is_of_cluster || !may_be_incomplete(b, l->id)) {
+        config_build_note(b, CONFIG_ERROR, item, message);
+        return;
+    }
+    config_build_note(b, CONFIG_WARNING, item,
+                      config_arena_printf(b->report->arena,
+                                          "%s; the listener stays closed until the file or a cluster setting "
+                                          "corrects that",
+                                          message));
+    if (!conf->incomplete_listeners)
+        conf->incomplete_listeners = json_object();
+    json_put(conf->incomplete_listeners, l->id, json_sprintf("%s: %s", item->path, message));
+    l->is_incomplete = true;
+}
+
 static bool maps_differ(const json_t *a, const json_t *b)
 {
     return a != b && !json_equal(a, b);
@@ -89,7 +118,8 @@ bool config_stored_differ(const struct config *before, const struct config *afte
                     old->is_dynamic != item->is_dynamic))
             return true;
     }
-    return maps_differ(before->setting_faults, after->setting_faults) ||
+    return maps_differ(before->incomplete_listeners, after->incomplete_listeners) ||
+           maps_differ(before->setting_faults, after->setting_faults) ||
            maps_differ(before->setting_overrides, after->setting_overrides);
 }
 

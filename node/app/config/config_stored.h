@@ -15,6 +15,9 @@ const char *config_key_read_only(const struct config_key *key);
 
 /* Sets the keys that still have their defaults. Needs the data directory. */
 void config_stored_apply(struct config_build *b);
+/* Reports that a listener lacks something that the cluster could supply. That is an error, except on a new or
+ * restored node (SETTING_AWAITED_FILE). There the listener is incomplete, and a later reload opens it. */
+void config_stored_need(struct config_build *b, const struct config_item *item, const char *message);
 /* Whether a cluster setting has come, gone or failed, which need not change a value. */
 bool config_stored_differ(const struct config *before, const struct config *after);
 /* Loads a configuration that has failed with all of `values`, with as many of them as it can take. `values`
