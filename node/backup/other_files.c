@@ -16,10 +16,11 @@ enum { OTHER_FILES_MAX = 20 };
 /* Files that a backup has in another form or that a restored node makes anew, and backups and exports. */
 /* clang-format off */
 static const char *const own_files[] = {
-    "store", "store-lock", "store-journal", "lock", "compacting", "restoring", "replicated*", SETTING_FILE, "device_switches", "devices-import*",
-    "cluster_membership", "cluster_secret", "*_access_awaited", "admin_password", "logins", "revocations", "jwks-cache",
-    "timeline", "journal", "snapshot", "log", "trace", "covey.pid", "left-out*", "backups", "*.backup*", "*.dump", "*.new",
-    "*.partial-*", "lost+found", ".*", "plugins/*/.*"};
+    "store", "store-lock", "store-journal", "store.new-lock", "store.aside-*", "checkpoint", "lock", "compacting",
+    "restoring", "salvaging", "replicated*", SETTING_FILE, SETTING_AWAITED_FILE, "tenant_listeners", "device_switches",
+    "devices-import*", "cluster_membership", "cluster_secret", "*_access_awaited", "admin_password", "logins",
+    "revocations", "jwks-cache", "timeline", "journal", "snapshot", "log", "trace", "covey.pid", "left-out*", "backups",
+    "*.backup*", "*.dump", "*.new", "*.partial-*", "lost+found", ".*", "plugins/*/.*"};
 /* clang-format on */
 
 struct file_search {

@@ -84,8 +84,8 @@ class Expiry(BackupCase):
 
 class Lacking(BackupCase):
     def test_a_backup_names_the_files_that_it_lacks(self) -> None:
-        node = self.api_node()
-        for name in ("dynsec.json", "plugins/auth/users.db", "plugins/auth/.events", "monday.backup"):
+        node = self.api_node({"storage.sync": "interval", "listeners.ws.default.client_attrs": {"tenant": "${username_domain}"}})
+        for name in ("dynsec.json", "plugins/auth/users.db", "plugins/auth/.events", "monday.backup", "store.aside-1/store"):
             pathlib.Path(node.data, name).parent.mkdir(parents=True, exist_ok=True)
             pathlib.Path(node.data, name).touch()
         lacking = "Not in the backup: dynsec.json, plugins/auth/users.db. Copy these files of the data directory yourself.\n"
