@@ -195,6 +195,9 @@ static void on_hello(struct wire *w, struct bytes body)
     const char *conflict = identity_cluster_conflict(w, &h);
     conflict = conflict ? conflict : identity_release_conflict(w, &h);
     if (conflict) {
+        struct peer *member = peer_find(m, &h.node_id);
+        if (member && !member->wire)
+            snprintf(member->link_why, sizeof member->link_why, "%s", conflict);
         MESH_COUNT(m, PEERS_FOREIGN);
         refuse(w, conflict);
         return;

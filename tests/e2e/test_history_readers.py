@@ -279,3 +279,8 @@ class TestThreeNodes(ReaderCase):
         older.program = released(LAST_RELEASE)
         older.spawn()
         self.logged(nodes[1], "it runs a release without histories")
+        nodes[0].stop()
+        nodes[0].program = released(LAST_RELEASE)
+        nodes[0].configure({**nodes[0].settings, **dict.fromkeys(DEFINED)})
+        nodes[0].spawn()
+        until(lambda: "it runs a release without histories" in nodes[1].ask("alarms"), 60, lambda: nodes[1].ask("alarms"))

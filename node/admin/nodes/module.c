@@ -45,7 +45,8 @@ static const struct alarm_help peer_alarms[] = {
             "node_unlinked/NODE",
             LEVEL_WARNING,
             "The other node is alive, but the TCP connection to it is down. Messages for it wait.",
-            "Compare `covey ctl cluster status --verbose` on both nodes. Check that the firewall admits the "
+            "Read the cause in the alarm, and compare `covey ctl cluster status --verbose` on both nodes. "
+            "Otherwise check that the firewall admits the "
             "port of cluster.bind for TCP as well as for UDP.",
         },
     [ALARM_NODE_NAME] =
