@@ -67,6 +67,12 @@ class KeptListener(SettingsCase):
         self.assertFalse(node.accepts(node.port))
         self.assertIn(f"restart {BACKEND}.bind", self.reload(node, at_start))
 
+    def test_a_disabled_listener_does_not_take_the_users_of_the_node(self) -> None:
+        users = write(f"{scratch()}/users", f"bob:{cheap_hash().decode()}\n")
+        node = self.node({**own_logins(DEFAULT), f"{DEFAULT}.enable": False, "authentication.password_file": users}, start=False)
+        self.ctl(node.spawn().wait_ctl(), "listeners", "start", "tcp:default")
+        self.assertEqual(self.connected(node, connect={**LOGIN, "username": "bob", "expect": None}).connack.reason, DENIED)
+
     def test_a_restart_inside_the_process(self) -> None:
         """Of two clusters that are joined, one restarts."""
         clusters = [self.cluster(2, each={i: {"node.name": f"covey@{name}{i}"} for i in range(2)}) for name in "ab"]

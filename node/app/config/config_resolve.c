@@ -190,6 +190,18 @@ static void localhost_resolve(struct config_build *b, size_t at)
     }
 }
 
+/* The password file of a disabled listener is not read. If a command starts that listener, the node's file
+ * must not take its place. */
+static void unread_passwords_refuse(struct config_listener *l)
+{
+    uint8_t *step = memchr(l->vet.step, VET_PASSWORD_FILE, l->vet.n);
+    if (l->enable || !*l->password_file || !step)
+        return;
+    l->vet.n--;
+    memmove(step, step + 1, (size_t)(l->vet.step + l->vet.n - step));
+    l->allow_anonymous = false;
+}
+
 static void listener_resolve(struct config_build *b, size_t at)
 {
     struct config_listener *l = &b->conf->listeners[at];
@@ -214,6 +226,7 @@ static void listener_resolve(struct config_build *b, size_t at)
             anonymous == CONFIG_AUTO ? l->is_loopback && !has_method(&l->vet) : anonymous == CONFIG_YES;
     }
     origins_resolve(l);
+    unread_passwords_refuse(l);
 }
 
 static void own_files_resolve(struct config_build *b)
