@@ -17,10 +17,6 @@ class IncompleteListener(TokenCase):
         self.ctl(node, "config", "set", "authentication.jwt.secret", "s" * 32)
         self.ctl(node, "config", "set", "mqtt.client_attrs", "{site: north}")
 
-    def empty(self, node: Node) -> None:
-        node.stop()
-        os.rename(node.data, node.data + ".old")
-
     def assert_complete(self, node: Node) -> None:
         self.admitted(node.wait_ready(), "device", login=LOGIN)
         self.assertEqual(self.connected(node, connect={"expect": None}).connack.reason, DENIED)
@@ -39,8 +35,10 @@ class IncompleteListener(TokenCase):
         self.prepare(node)
         self.ctl(node, "config", "set", "listeners.tcp.more", f"{{bind: '127.0.0.1:{port.number}'}}")
         self.ctl(node, "backup", backup)
-        self.empty(node)
+        node.stop()
+        os.rename(node.data, node.data + ".old")
         node.configure({**DEPENDENT, "listeners.tcp.more.max_connections": 5})
+        self.assertEqual(node.cli("foreground").returncode, os.EX_CONFIG)       # no cluster could complete the file
         for words in (("restore", backup), ("check-config",)):
             done = node.cli(*words)
             self.assertEqual(done.returncode, 0, done.stderr)
@@ -51,18 +49,18 @@ class IncompleteListener(TokenCase):
         self.assert_complete(node)
 
     def test_an_empty_node_joins(self) -> None:
-        machines = self.machines(2)
-        founder, node = machines
-        self.prepare(founder)
-        self.empty(node)
+        founder, node = self.cluster(2, start=False)
+        self.prepare(founder.start())
+        founder.stop()
         path = f"{node.dir}/mqtt.sock"
         node.configure({**node.settings, **DEPENDENT, "listeners.unix.default.bind": path, "listeners.unix.default.authentication": "[jwt]"})
         for _ in range(2):
-            node.stop()
             node.spawn().wait_ctl()
             self.assertIn("listener_incomplete", health(node, "problems"))
             self.assertFalse(node.accepts(node.port) or node.accepts(node.ws_port) or os.path.exists(path))
-        machines.form()
+            node.stop()
+        founder.spawn()
+        node.spawn()
         until(lambda: os.path.exists(path), 30, node.log)
         self.ctl(node, "config", "set", "mqtt.max_inflight", "7")
         self.ctl(node, "listeners", "restart", "unix:default")

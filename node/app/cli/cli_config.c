@@ -42,12 +42,11 @@ static struct config_source cli_source(const struct cli *cli, enum config_files 
     };
 }
 
-struct config *cli_config_load(const struct cli *cli, enum config_files files)
+static struct config *load_and_report(struct config_source source)
 {
+    const enum config_files files = source.files;
     struct config_report report;
     config_report_init(&report);
-    struct config_source source = cli_source(cli, files);
-    source.may_be_new_member = true;
     struct config *conf = config_load(&source, &report);
     if (report.errors && files == CONFIG_ERRORS_IGNORED) {
         /* That load has skipped the cluster settings, with which the file may be correct. */
@@ -59,6 +58,20 @@ struct config *cli_config_load(const struct cli *cli, enum config_files files)
         config_report_print(&report, stderr);
     config_report_fini(&report);
     return conf;
+}
+
+struct config *cli_config_load(const struct cli *cli, enum config_files files)
+{
+    struct config_source source = cli_source(cli, files);
+    source.may_be_new_member = true;
+    return load_and_report(source);
+}
+
+struct config *cli_config_load_for_restore(const struct cli *cli)
+{
+    struct config_source source = cli_source(cli, CONFIG_FILES_IGNORED);
+    source.is_restore = true;
+    return load_and_report(source);
 }
 
 /* The messages of a connector wait on disk, but a user source refuses every login. */

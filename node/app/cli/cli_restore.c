@@ -237,7 +237,7 @@ static bool folder_fill(struct run *r, const struct config *conf)
 int cli_restore(const struct cli *cli)
 {
     struct run r = {0};
-    struct config *conf = cli_config_load(cli, CONFIG_FILES_IGNORED);
+    struct config *conf = cli_config_load_for_restore(cli);
     int folder = -1;
     signal(SIGXFSZ, SIG_IGN);
     const bool is_done =

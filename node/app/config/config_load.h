@@ -35,7 +35,8 @@ struct config_source {
     const struct json_t *stored;
     const char *tried_key;  /* one of them that counts over file and environment, so that it is checked */
     bool is_all_or_nothing; /* one that cannot be used is an error */
-    bool may_be_new_member; /* a data directory without a store counts as one that awaits them */
+    bool may_be_new_member; /* with clustering on, a node without a store has yet to get them */
+    bool is_restore;        /* they will come from a backup */
     const struct config *running; /* of a reload: only its incomplete listeners may be incomplete */
 };
 

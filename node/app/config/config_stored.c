@@ -81,7 +81,8 @@ static bool may_be_incomplete(const struct config_build *b, const char *id)
     const char *dir = b->conf->node.data_dir;
     if (b->source->running)
         return json_object_get(b->source->running->incomplete_listeners, id) != NULL;
-    return settings_are_awaited(dir) || (b->source->may_be_new_member && !store_lmdb_exists(dir));
+    return b->source->is_restore || settings_are_awaited(dir) ||
+           (b->source->may_be_new_member && b->conf->cluster.enable && !store_lmdb_exists(dir));
 }
 
 void config_stored_need(struct config_build *b, const struct config_item *item, const char *message)
