@@ -67,7 +67,7 @@ MORE_SCRIPTS = {
     "features": ("asan", ["--edge", "still"], "the end-to-end tests of what a client can observe, through an edge"),
     "moving": ("asan", ["--edge", "moving"], "the same while leaders change every second"),
     "costly": ("asan", ["--costly"], "the end-to-end modules that need the most processor time"),
-    "sizes": ("asan", ["--long"], "the end-to-end tests that have a full size, with that size"),
+    "sizes": ("asan", ["--long", "--budget", "1800"], "the end-to-end tests that have a full size, with that size"),
     "hostile": ("asan", ["--measured"], "the end-to-end tests with hostile input that measure memory, under ASan"),
     "workers": ("asan", ["--clusters", "--workers", "20"], "the end-to-end tests of clusters with 20 workers a node"),
     "cluster-races": ("tsan", ["--clusters", "-j", "3"], "the end-to-end tests of clusters under ThreadSanitizer"),

@@ -3,10 +3,11 @@
 import pathlib
 import random
 import subprocess
+import unittest
 
 import netns
 from cluster import Cluster
-from harness import RELEASE, RELEASE_0_2_0, Node, released, series_size, until, wire
+from harness import RELEASE, RELEASE_0_2_0, Node, release_build, released, series_size, until, wire
 from partitions import STORED, Device, local_sessions, run
 from test_backup import BackupCase, figures
 
@@ -34,8 +35,17 @@ class LargeCase(BackupCase):
 
 class AboveAnEntry(LargeCase):
     def test_it_outlives_a_failover_and_a_backup(self) -> None:
-        """With QoS 2 it is in the outbox too."""
-        nodes, payload = self.replicated(LARGE), payload_of(series_size(17_000_000, 200_000_000))
+        self.failover_and_backup(17_000_000)
+
+    @unittest.skipUnless(series_size(0, 1), "only in the long series")
+    @release_build
+    def test_so_does_one_of_200_mb(self) -> None:
+        """Under a sanitizer, a node is busy with it for longer than the others wait for a leader."""
+        self.failover_and_backup(200_000_000)
+
+    def failover_and_backup(self, size: int) -> None:
+        """With QoS 2 the message is in the outbox too."""
+        nodes, payload = self.replicated(LARGE), payload_of(size)
         self.await_spread(nodes)
         self.away(nodes[1], "reader", "big")
         writer = self.connected(nodes[0], "writer", clean=False, version=wire.V311, timeout=120)
