@@ -103,9 +103,10 @@ struct partition_outage survey_outage(const struct survey *s)
     if (s->up_ms < SURVEY_MEET_MS && !is_alone)
         return out;
     if (!s->is_founded)
-        return !s->serves || is_founding(s)
-                   ? out
-                   : (struct partition_outage){.is_local = all, .has_no_groups = true};
+        return !s->serves || is_founding(s) ? out
+                                            : (struct partition_outage){.is_local = all,
+                                                                        .has_no_groups = true,
+                                                                        .is_alone = s->expect <= 1};
     for (uint32_t i = 0; i < s->groups_n; i++)
         group_judge(s, i, &out);
     if (!s->serves)

@@ -5,10 +5,11 @@ from concurrent.futures import ThreadPoolExecutor, wait
 
 import wire
 from api import set_password
-from harness import Node
+from harness import Node, until
 from mqttlib import Closed
 from test_cluster_token import TokenCase
 from test_history_admin import payloads, recorded
+from workers import GROUP, Workers, jobs_have, never, submit, work
 
 MESSAGES_MAX, INTERVAL_S = 300, 0.02        # of each publisher
 
@@ -71,3 +72,40 @@ class Growth(TokenCase):
                 received[message.topic].append(message.payload.decode())
             self.assertEqual(received, sent, name)
         self.assertEqual({topic: payloads(recorded(first, topic, "--limit", "1000")) for topic in sent}, sent)
+
+
+class WorkQueues(TokenCase, Workers):
+    def test_a_backlog_is_served_before_the_first_join_and_keeps_its_order(self) -> None:
+        machines = self.machines(2, settings={"node.workers": 3, "mqtt.max_mqueue_len": 10, "mqtt.shared_subscription_strategy": "hash_topic"})
+        first = machines[0]
+        self.worker(first, "away", is_persistent=True, qos=2).client.disconnect()
+        jobs = submit(self.publisher(first), range(20), qos=2)
+        command = machines.init()
+        jobs += submit(self.publisher(first), range(20, 60), qos=2)
+        first.kill()
+        first.start()
+        self.assertEqual([row["backlog"] for row in self.rows(first, "list")], [60])
+        worker = self.worker(first, "new", qos=2, window=2)
+        work([worker], lambda: len(worker.done) >= 10)
+        machines.join(1, command)
+        jobs += submit(self.publisher(machines[1]), range(60, 80), qos=2)
+        work([worker], lambda: len(worker.done) >= 80)
+        self.assertEqual((jobs, worker.done), (list(range(80)), list(range(80))))
+
+    def test_dead_letters_from_before_the_first_join_are_retried_after_it(self) -> None:
+        machines = self.machines(2, settings=jobs_have(ack_timeout="1s", max_attempts=1))
+        first, command = machines[0], machines.init()
+        self.worker(first, "gone").client.disconnect()
+        until(lambda: [row["members"] for row in self.rows(first, "list")] == [0], 20, "the kept backlog")
+        publisher = self.publisher(first)
+        submit(publisher, range(3))
+        self.assertEqual(len(self.rows(first, "peek", GROUP)), 3)
+        hung = self.worker(first, "hung", window=1, takes=never)
+        work([hung], lambda: hung.got)
+        hung.client.close()
+        until(lambda: [row["dead_letters"] for row in self.rows(first, "list")] == [1], 20, "the dead letter")
+        machines.join(1, command)
+        self.ctl(machines[1], "dead_letters", "retry", GROUP)
+        good = self.worker(machines[1], "good")
+        work([good], lambda: len(good.done) >= 3)
+        self.assertEqual(good.done, [1, 2, 0])

@@ -82,6 +82,8 @@ struct session *world_session(const struct world *w, uint32_t node, const char *
 /* Holds back the founding of a new world's partitions, or lets it begin. Until then, nodes give their clients
  * local sessions. */
 void world_set_founded(struct world *w, bool is_founded);
+/* Until the founding, node 0 acts as between `cluster init` and the first join. */
+void world_set_first_alone(struct world *w);
 /* The partition's leader, if it has one, hands its lead to another voter, or begins a new leadership. Most
  * often it has no time to finish its work. */
 void world_depose(struct world *w, uint32_t partition);

@@ -94,6 +94,7 @@ struct world {
     unsigned raft_break_percent; /* of world_break(): Raft's link breaks too */
     bool serves;                 /* cluster.without_majority: serve */
     bool is_unfounded;
+    bool is_first_alone; /* see world_set_first_alone() */
     bool is_whole;
     bool has_death; /* since it was last whole */
     uint64_t death_ms;

@@ -177,8 +177,9 @@ static void outage_tell(struct raft_node *r, const struct partition_outage *outa
 
 static void survey_run(struct raft_node *r)
 {
-    static const struct partition_outage unfounded = {.is_local = UINT64_MAX, .has_no_groups = true};
     const struct world *w = r->node->world;
+    const struct partition_outage unfounded = {
+        .is_local = UINT64_MAX, .has_no_groups = true, .is_alone = w->is_first_alone && r->node->number == 0};
     static struct survey s; /* too large for every stack frame of the sanitizers */
     struct mesh_info info;
     s = (struct survey){.expect = w->nodes_n,
@@ -208,6 +209,12 @@ void world_set_founded(struct world *w, bool is_founded)
         if (r->raft)
             survey_run(r);
     }
+}
+
+void world_set_first_alone(struct world *w)
+{
+    w->is_first_alone = true;
+    world_set_founded(w, false);
 }
 
 /* ---- a turn ---- */

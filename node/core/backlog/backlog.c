@@ -27,11 +27,6 @@ enum {
     LAST_MEMBER_WAIT_MS = 10000,
 };
 
-uint32_t backlog_id_place(const struct shard *sh, struct bytes id)
-{
-    return sh->partitions ? node_partition(sh->node, id) : node_home(sh->node, id);
-}
-
 struct group_backlog *backlog_find(const struct shard *sh, const struct partition *p, struct bytes id)
 {
     if (!sh->groups)
@@ -147,6 +142,8 @@ void backlog_open(struct group_backlog *b)
     s->expiry_s = SECONDS_FOREVER;
     s->version = MQTT_V5;
     persist_session(s);
+    if (!b->partition && b->shard->partitions)
+        b->shard->partitions->has_local_sessions = true;
     consumers_on_open(b);
 }
 
@@ -274,7 +271,7 @@ void backlog_move_back(struct group_backlog *b, uint64_t seq)
 bool backlog_knows_all_routes(const struct group_backlog *b)
 {
     const struct shard *sh = b->shard;
-    for (uint32_t i = 0; sh->partitions && i < sh->node->conf.partitions.count; i++)
+    for (uint32_t i = 0; b->partition && i < sh->node->conf.partitions.count; i++)
         if (leader_link(sh, i) == LINKS)
             return false;
     return true;
@@ -305,7 +302,7 @@ static bool backlog_is_needed(struct group_backlog *b)
     if (b->session->is_orphaned || !backlog_knows_all_routes(b))
         return true;
     /* In a cluster, the first job may be there before the route. */
-    if (b->shard->partitions && !b->had_route)
+    if (b->partition && !b->had_route)
         return now_ms < b->since_ms + ROUTE_WAIT_MS;
     return jobs_count(b) && now_ms < b->since_ms + LAST_MEMBER_WAIT_MS;
 }

@@ -15,9 +15,6 @@ static inline struct group_name route_name(const struct route *r)
     return (struct group_name){route_group(r), route_filter(r)};
 }
 
-/* The partition of the backlog with this id, or on a single node its shard. */
-uint32_t backlog_id_place(const struct shard *sh, struct bytes id);
-
 /* The backlog with this id in a partition, or with NULL among the local sessions. The second makes it. */
 struct group_backlog *backlog_find(const struct shard *sh, const struct partition *p, struct bytes id);
 struct group_backlog *backlog_get(struct shard *sh, struct partition *p, struct bytes id);

@@ -9,6 +9,7 @@
 #include "node/core/backlog/job_end.h"
 #include "node/core/backlog/keep.h"
 #include "node/core/backlog/lease.h"
+#include "node/core/partition/alone.h"
 #include "node/core/partition/state.h"
 #include "node/core/session/queue_disk.h"
 #include "proto/base/mem.h"
@@ -88,7 +89,7 @@ static struct group_backlog *backlog_named(struct shard *sh, struct group_name n
     uint8_t *id = mem_alloc(backlog_id_size(name));
     const struct bytes key = backlog_id_put(id, name);
     struct group_backlog *b =
-        backlog_find(sh, sh->partitions ? sh->partitions->led[node_partition(sh->node, key)] : NULL, key);
+        backlog_find(sh, node_is_alone(sh) ? NULL : sh->partitions->led[queue_place(sh, key)], key);
     free(id);
     return b && b->session ? b : NULL;
 }

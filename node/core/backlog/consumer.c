@@ -180,8 +180,9 @@ static bool on_join(struct shard *sh, const struct shard_message *m)
 {
     const struct message_join *join = &m->join;
     const struct bytes id = join->backlog_id;
-    struct partition *p = sh->partitions ? partition_led(sh->partitions, &join->to) : NULL;
-    if ((sh->partitions && !p) || !client_id_is_backlog(id) || (p && !partition_has_id(p, id)) ||
+    const bool is_local = !sh->partitions || (m->peer == LINK_SELF && !join->to.epoch);
+    struct partition *p = is_local ? NULL : partition_led(sh->partitions, &join->to);
+    if ((!is_local && !p) || !client_id_is_backlog(id) || (p && !partition_has_id(p, id)) ||
         join->partition > sh->node->conf.partitions.count)
         return false;
     struct group_backlog *b = backlog_get(sh, p, id);

@@ -10,6 +10,7 @@
 #include "node/core/backlog/invariants.h"
 #include "node/core/backlog/lease_dispatch.h"
 #include "node/core/backlog/member.h"
+#include "node/core/partition/alone.h"
 #include "node/core/partition/state.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
@@ -70,9 +71,11 @@ void groups_on_break(struct shard *sh, uint32_t peer)
     members_on_break(sh, peer);
 }
 
+/* A local backlog that waits for its import gives out no job, but still takes its members' answers. */
 static bool is_running(const struct group_backlog *b)
 {
-    return !b->partition || (b->partition->failure == OK && partition_is_serving(b->partition));
+    return b->partition ? b->partition->failure == OK && partition_is_serving(b->partition)
+                        : node_is_alone(b->shard);
 }
 
 void groups_tick(struct shard *sh)
@@ -81,8 +84,11 @@ void groups_tick(struct shard *sh)
     const bool is_look_due = sh->now_ms >= all->look_ms;
     list_each_safe (l, &all->backlogs) {
         struct group_backlog *b = container_of(l, struct group_backlog, link);
-        if (!is_running(b))
+        if (!is_running(b)) {
+            if (!b->partition && !b->session && !b->consumers_n)
+                backlog_free(b);
             continue;
+        }
         leases_tick(b);
         affinity_tick(b);
         dead_letters_tick(b);
@@ -104,10 +110,10 @@ void groups_end_turn(struct shard *sh)
         member_update(container_of(l, struct group_member, due_link));
     for (struct list *l; (l = list_pop(&sh->groups->backlogs_due));) {
         struct group_backlog *b = container_of(l, struct group_backlog, due_link);
-        if (!is_running(b) || affinity_awaits_members(b))
+        if ((b->partition && !is_running(b)) || affinity_awaits_members(b))
             continue;
         affinity_send_qos0(b);
-        if (b->session)
+        if (b->session && is_running(b))
             leases_dispatch(b);
     }
 }

@@ -6,6 +6,7 @@
 #include "node/core/backlog/backlog.h"
 #include "node/core/backlog/member.h"
 #include "node/core/backlog/ticket.h"
+#include "node/core/partition/alone.h"
 #include "node/core/partition/stream/sender.h"
 #include "node/core/publication.h"
 #include "node/core/roam/handoff.h"
@@ -18,7 +19,7 @@ static uint32_t backlog_place(const struct shard *sh, struct group_name name)
 {
     uint8_t small[256],
         *id = backlog_id_size(name) <= sizeof small ? small : mem_alloc(backlog_id_size(name));
-    const uint32_t place = backlog_id_place(sh, backlog_id_put(id, name));
+    const uint32_t place = queue_place(sh, backlog_id_put(id, name));
     if (id != small)
         free(id);
     return place;
@@ -32,7 +33,7 @@ bool route_takes_backlog(const struct route *r)
 
 bool backlog_is_reachable(struct shard *sh, struct group_name name)
 {
-    if (!sh->partitions)
+    if (node_is_alone(sh))
         return true;
     /* The node may know a partition's routes a moment before this shard has heard of its leader. */
     const uint64_t unknown = peers_get(&sh->node->peers.partitions_unknown);
@@ -41,14 +42,15 @@ bool backlog_is_reachable(struct shard *sh, struct group_name name)
 
 bool backlog_is_wanted(struct shard *sh, const struct route *r)
 {
-    const bool is_persistent = sh->partitions ? route_partitions(r) != 0
-                                              : __atomic_load_n(&route_share(r)->kept, __ATOMIC_RELAXED) != 0;
+    const bool is_persistent = node_is_alone(sh)
+                                   ? __atomic_load_n(&route_share(r)->kept, __ATOMIC_RELAXED) != 0
+                                   : route_partitions(r) != 0;
     return (is_persistent || group_settings_find(sh->settings, route_group(r))) && route_takes_backlog(r);
 }
 
 bool job_needs_backlog(struct shard *sh, const struct publication *p, const struct route *r)
 {
-    return p->hold && p->m.qos == 2 && sh->partitions && publication_session(p) &&
+    return p->hold && p->m.qos == 2 && !node_is_alone(sh) && publication_session(p) &&
            !publication_partition(p) && route_takes_backlog(r) &&
            !(sh->partitions->outage.is_local >> backlog_place(sh, route_name(r)) & 1);
 }
@@ -70,7 +72,8 @@ struct job_mail {
     struct pending *origin; /* of shard `from`; NULL: nobody waits */
     uint64_t handoff;       /* 0: none */
     uint32_t from, to;
-    struct pick pick; /* views of text */
+    bool blocks_imports; /* the job belongs to a local backlog of a cluster's node */
+    struct pick pick;    /* views of text */
     uint8_t text[];
 };
 
@@ -81,6 +84,9 @@ static struct job_mail *mail_new(struct shard *sh, struct msg *msg, const struct
     *m = (struct job_mail){.msg = msg_ref(msg), .from = sh->number, .to = to, .pick = *pick};
     m->pick.filter = bytes_keep(&at, pick->filter);
     m->pick.group = bytes_keep(&at, pick->group);
+    m->blocks_imports = sh->partitions && (node_is_alone(sh) || pick->kind != PICK_CONSUMER);
+    if (m->blocks_imports)
+        imports_block(sh);
     return m;
 }
 
@@ -92,17 +98,48 @@ static void mail_drop(void *arg)
     free(m);
 }
 
+static struct pick requeue_pick(const struct publication *p, struct group_name name)
+{
+    const uint32_t key = origin_is_ticket(p->origin) ? ticket_key(p->origin) : (uint32_t)p->client_hash;
+    return (struct pick){name.filter, name.group, key & PICK_NUMBER_MAX, PICK_REQUEUED};
+}
+
+static void to_shard(struct shard *sh, struct publication *p, const struct pick *pick, uint32_t to);
+
+/* A job that its member does not take returns to the local backlog, even if the node is no longer alone. */
+static void local_job_arrive(struct shard *sh, struct publication *p, const struct job_mail *m)
+{
+    const struct group_name name = {m->pick.group, m->pick.filter};
+    if (member_take_over(sh, NULL, p, m->pick.member, name))
+        return;
+    const struct pick back = requeue_pick(p, name);
+    to_shard(sh, p, &back, m->from);
+}
+
+static void on_handoff_deleted(struct shard *sh, void *unused)
+{
+    (void)unused;
+    imports_unblock(sh);
+}
+
 static void on_mail(struct shard *sh, void *arg)
 {
     struct job_mail *m = arg;
     struct publication p = publication_of_msg(m->msg, sh->wall_ms);
     p.pending = m->origin ? pending_new_proxy(m->from, m->origin) : NULL;
     p.hold = p.handoff = m->handoff != 0;
-    job_arrive(sh, NULL, &p, &m->pick);
+    if (m->blocks_imports && m->pick.kind == PICK_CONSUMER)
+        local_job_arrive(sh, &p, m);
+    else
+        job_arrive(sh, NULL, &p, &m->pick);
     if (m->handoff) {
         handoff_forget(sh, m->handoff);
         persist_hurry(sh);
     }
+    if (m->blocks_imports && m->handoff) /* until this commit, a restart returns the job to its backlog */
+        persist_call(sh, on_handoff_deleted, NULL, NULL);
+    else if (m->blocks_imports)
+        imports_unblock(sh);
     publication_answer(sh, &p);
     m->origin = NULL;
     mail_drop(m);
@@ -120,6 +157,8 @@ static void on_handoff_stored(struct shard *sh, void *arg, enum reason code)
     if (code < RC_UNSPECIFIED_ERROR) {
         mail_send(sh, m);
     } else if (m->pick.kind == PICK_BACKLOG) {
+        if (m->blocks_imports)
+            imports_unblock(sh);
         pending_release(sh, m->origin, code);
         m->origin = NULL;
         mail_drop(m);
@@ -179,7 +218,7 @@ static bool job_load(struct node *n, struct cursor value)
         return false;
     const struct group_name name = {pick.group, pick.filter};
     uint8_t *id = mem_alloc(backlog_id_size(name));
-    struct shard *sh = n->shards[node_partition_shard(n, backlog_id_put(id, name))];
+    struct shard *sh = n->shards[node_home(n, backlog_id_put(id, name))];
     struct publication p = publication_of_msg(msg, sh->wall_ms);
     p.hold = p.handoff = 1;
     const bool was_kept = pick.kind == PICK_MEMBER && sh->partitions;
@@ -225,7 +264,7 @@ void job_submit(struct shard *sh, struct publication *p, struct group_name name)
                         .group = name.group,
                         .member = is_local ? job_node(sh) : (uint32_t)p->client_hash & PICK_NUMBER_MAX,
                         .kind = PICK_BACKLOG};
-    if (sh->partitions) {
+    if (!node_is_alone(sh)) {
         stream_publish(sh, p, &(struct destinations){.partitions = 1ull << place}, &pick);
         return;
     }
@@ -241,20 +280,14 @@ void job_submit(struct shard *sh, struct publication *p, struct group_name name)
     p->hold = hold;
 }
 
-static struct source *source_of(struct shard *sh, struct partition *from)
-{
-    return from ? &from->source : &sh->partitions->local;
-}
-
 void job_requeue(struct shard *sh, struct partition *from, struct publication *p, struct group_name name)
 {
-    const uint32_t key = origin_is_ticket(p->origin) ? ticket_key(p->origin) : (uint32_t)p->client_hash;
-    const struct pick pick = {
-        .filter = name.filter, .group = name.group, .member = key & PICK_NUMBER_MAX, .kind = PICK_REQUEUED};
+    const struct pick pick = requeue_pick(p, name);
     const uint32_t place = backlog_place(sh, name);
     p->hold = 1;
-    if (sh->partitions)
-        stream_move(source_of(sh, from), p, &(struct destinations){.partitions = 1ull << place}, &pick);
+    if (!node_is_alone(sh))
+        stream_move(from ? &from->source : &sh->partitions->local, p,
+                    &(struct destinations){.partitions = 1ull << place}, &pick);
     else
         to_shard(sh, p, &pick, place);
 }
@@ -281,8 +314,8 @@ void job_hand_over(const struct consumer *to, struct publication *p)
     if (to->partition)
         where = (struct destinations){.partitions = 1ull << (to->partition - 1)};
     p->hold = 1;
-    if (b->shard->partitions)
-        stream_move(source_of(b->shard, b->partition), p, &where, &pick);
+    if (b->partition)
+        stream_move(&b->partition->source, p, &where, &pick);
     else
         to_shard(b->shard, p, &pick, to->end.to);
 }

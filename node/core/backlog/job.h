@@ -3,7 +3,8 @@
 #define COVEY_CORE_BACKLOG_JOB_H
 
 /* Jobs on their way to a backlog, and QoS 2 jobs on their way from it to a member. In a cluster they go by
- * streams. On a single node they go by mail, and with a handoff where a crash must not lose or double them:
+ * streams. On a node that is alone they go by mail, and with a handoff where a crash must not lose or double
+ * them:
  *
  *     STORE_HANDOFF  value  be32 HANDOFF_TO_BACKLOG | be32 pick | be16 length, filter | be16 length, group |
  *                           a message record */

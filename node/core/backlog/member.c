@@ -12,6 +12,7 @@
 #include "node/core/deliver.h"
 #include "node/core/envelope.h"
 #include "node/core/mount.h"
+#include "node/core/partition/alone.h"
 #include "node/core/partition/state.h"
 #include "node/core/publish_out.h"
 #include "proto/base/check.h"
@@ -88,8 +89,8 @@ void member_join(struct group_member *m)
 {
     const struct session *s = m->session;
     struct shard *sh = s->shard;
-    const uint32_t to = backlog_id_place(sh, member_id(m));
-    const uint32_t peer = sh->partitions ? leader_link(sh, to) : LINK_SELF;
+    const uint32_t to = queue_place(sh, member_id(m));
+    const uint32_t peer = node_is_alone(sh) ? LINK_SELF : leader_link(sh, to);
     if (peer == LINKS)
         return;
     endpoint_connect(sh, &sh->groups->joined, &m->end, peer, to);
@@ -99,7 +100,8 @@ void member_join(struct group_member *m)
     m->allowed = member_room(m);
     m->qos = m->sub ? m->sub->qos : 0;
     m->has_joined = true;
-    SEND(sh, &m->end, join, .to = sh->partitions ? leadership_known(sh, to) : (struct leadership){0},
+    m->is_local = node_is_alone(sh);
+    SEND(sh, &m->end, join, .to = m->is_local ? (struct leadership){0} : leadership_known(sh, to),
          .allowed = m->allowed, .qos = m->qos, .partition = s->partition, .node = job_node(sh),
          .backlog_id = member_id(m), .client_id = session_id(s), .is_persistent = session_is_persistent(s),
          .reports_finished = true, .has_old_jobs = m->old_end != 0, .has_names = s->username || s->mount,
@@ -118,13 +120,22 @@ void member_leave(struct group_member *m, enum leave_cause cause)
     endpoint_close(&sh->groups->joined, &m->end);
 }
 
+/* A member stays with a local backlog until the import can begin. So it takes the QoS 2 jobs that are on
+ * their way, and its acknowledgements still count. */
+static bool has_backlog_moved(const struct group_member *m)
+{
+    const struct shard *sh = m->session->shard;
+    return m->is_local && !node_is_alone(sh) && !imports_are_blocked(sh) &&
+           leader_link(sh, queue_place(sh, member_id(m))) != LINKS;
+}
+
 void member_update(struct group_member *m)
 {
     if (unlikely(m->moved_n || m->old_end))
         member_report_finished(m);
     if (!m->sub)
         return;
-    if (m->qos != m->sub->qos)
+    if (m->qos != m->sub->qos || has_backlog_moved(m))
         member_leave(m, LEAVE_BY_BROKER);
     if (!m->end.id)
         member_join(m);
@@ -297,7 +308,7 @@ static void job_deliver_direct(struct group_member *m, struct publication *p)
     p->member = 0;
     if (unlikely(is_declined) && member_has_takers(m, 2))
         job_submit(m->session->shard, p, route_name(m->sub->route));
-    else if (!is_declined && m->session->shard->partitions)
+    else if (!is_declined && !node_is_alone(m->session->shard))
         direct_job_secure(m, p, seq);
 }
 
@@ -374,7 +385,9 @@ void members_on_leader(struct shard *sh, uint32_t partition)
 {
     list_each (l, &sh->groups->members) {
         struct group_member *m = container_of(l, struct group_member, link);
-        if (!m->end.id || m->end.to == partition)
+        if (m->is_local)
+            member_wake(m);
+        else if (!m->end.id || m->end.to == partition)
             member_rejoin(m);
     }
 }

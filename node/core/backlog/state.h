@@ -137,6 +137,7 @@ struct group_member {
     uint8_t qos;         /* as the backlog was told */
     uint8_t excuse;      /* enum leave_cause, if the worker's side ends the connection */
     bool has_joined;     /* at any time */
+    bool is_local;       /* its last join went to a local backlog */
     bool has_answered;   /* since its last job */
     bool is_holding_up;  /* it has finished none of its leases between the last two looks */
     bool is_passed_over; /* while its session is stalled, its jobs go to the backlog */

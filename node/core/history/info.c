@@ -3,6 +3,7 @@
 
 #include "node/core/history/reader.h"
 #include "node/core/history/retention.h"
+#include "node/core/partition/alone.h"
 #include "node/core/partition/message.h"
 
 enum { TRIMMED_MS = 60000, UNANSWERED_MS = 5000 };
@@ -60,7 +61,7 @@ void histories_each(struct shard *sh, void (*fn)(void *ctx, const struct history
         const struct history_definition *d = &sh->settings->histories[i];
         struct partition *p;
         const bool is_here = history_belongs_here(sh, bytes_str(d->name), &p);
-        if (!is_here && sh->number == 0 && !histories_are_local(sh) &&
+        if (!is_here && sh->number == 0 && !node_is_alone(sh) &&
             leader_link(sh, history_place(sh, bytes_str(d->name))) == LINKS)
             fn(ctx, &(struct history_info){.name = bytes_str(d->name), .state = HISTORY_STATE_NO_LEADER});
         if (is_here && !history_find(sh, p, bytes_str(d->name)))

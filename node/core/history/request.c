@@ -2,6 +2,7 @@
 #include "node/core/history/request.h"
 
 #include "node/core/history/state.h"
+#include "node/core/partition/alone.h"
 #include "node/core/partition/message.h"
 
 /* A shard asks one leader for so many pages of the past at a time, which leaves the link to publishers. */
@@ -41,7 +42,7 @@ const char *history_result_text(enum history_result result)
 static bool leader_lacks_histories(const struct history_request *r)
 {
     const struct shard *sh = r->shard;
-    const uint32_t peer = histories_are_local(sh) ? LINKS : leader_link(sh, r->place);
+    const uint32_t peer = node_is_alone(sh) ? LINKS : leader_link(sh, r->place);
     return peer != LINKS && !(sh->partitions->links[peer].features & RPC_FEATURE_HISTORIES);
 }
 
@@ -50,12 +51,12 @@ static void request_try(struct history_request *r)
     struct shard *sh = r->shard;
     const struct history_query *q = &r->query;
     r->place = history_place(sh, r->name);
-    const uint32_t peer = histories_are_local(sh) ? LINK_SELF : leader_link(sh, r->place);
+    const uint32_t peer = node_is_alone(sh) ? LINK_SELF : leader_link(sh, r->place);
     uint32_t *replays = &sh->histories->requests.replays[r->place];
     if (r->is_paused || peer == LINKS || leader_lacks_histories(r) || (!q->waits && *replays >= REPLAYS_MAX))
         return;
     *replays += !q->waits;
-    if (!histories_are_local(sh)) {
+    if (!node_is_alone(sh)) {
         r->lead = leadership_known(sh, r->place);
         r->generation = sh->partitions->links[peer].generation;
     }
@@ -151,8 +152,8 @@ void history_on_page(struct shard *sh, const struct shard_message *m)
 static bool request_may_be_lost(const struct history_request *r)
 {
     const struct partitions *all = r->shard->partitions;
-    return !histories_are_local(r->shard) && (!leadership_eq(&all->leaders[r->place].lead, &r->lead) ||
-                                              all->links[r->end.peer].generation != r->generation);
+    return !node_is_alone(r->shard) && (!leadership_eq(&all->leaders[r->place].lead, &r->lead) ||
+                                        all->links[r->end.peer].generation != r->generation);
 }
 
 /* Ends the requests that are overdue at this time, and sends those again that may be lost. */

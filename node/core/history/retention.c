@@ -2,6 +2,7 @@
 #include "node/core/history/retention.h"
 
 #include "node/core/history/ops.h"
+#include "node/core/partition/alone.h"
 #include "node/core/partition/state.h"
 #include "node/core/session/queue_disk.h"
 
@@ -117,7 +118,7 @@ void histories_retain(struct shard *sh)
     if (is_due)
         all->look_ms = sh->now_ms + RETENTION_MS;
     if (is_due && ops)
-        ops->usage(ops->ctx, histories_are_local(sh), &used, &max);
+        ops->usage(ops->ctx, node_is_alone(sh), &used, &max);
     list_each (l, &all->all) {
         struct history *h = container_of(l, struct history, link);
         if (!history_is_running(h))

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/history/state.h"
 
+#include "node/core/partition/alone.h"
 #include "node/core/partition/message.h"
 
 struct histories *histories_get(struct shard *sh)
@@ -52,27 +53,22 @@ struct bytes history_topic(const struct history *h)
     return h->session->subs_n ? route_filter(h->session->subs[0]->route) : bytes_str("");
 }
 
-bool histories_are_local(const struct shard *sh)
-{
-    return !sh->partitions || sh->partitions->outage.is_alone;
-}
-
 uint32_t history_place(const struct shard *sh, struct bytes name)
 {
     uint8_t id[HISTORY_ID_MAX];
-    return (histories_are_local(sh) ? node_home : node_partition)(sh->node, history_id_put(id, name));
+    return queue_place(sh, history_id_put(id, name));
 }
 
 bool history_belongs_here(const struct shard *sh, struct bytes name, struct partition **p)
 {
     const uint32_t place = history_place(sh, name);
-    *p = histories_are_local(sh) ? NULL : sh->partitions->led[place];
-    return histories_are_local(sh) ? place == sh->number : *p && (*p)->failure == OK;
+    *p = node_is_alone(sh) ? NULL : sh->partitions->led[place];
+    return node_is_alone(sh) ? place == sh->number : *p && (*p)->failure == OK;
 }
 
 bool history_is_running(const struct history *h)
 {
     const struct session *s = h->session;
     return s->partition ? !session_is_inactive(s) && session_partition(s)->failure == OK
-                        : histories_are_local(s->shard);
+                        : node_is_alone(s->shard);
 }

@@ -66,8 +66,6 @@ struct bytes history_id_put(uint8_t out[HISTORY_ID_MAX], struct bytes name);
 struct bytes history_name(const struct history *h);
 /* Empty while an import has yet to bring the subscription. */
 struct bytes history_topic(const struct history *h);
-/* Whether histories are local sessions: on a single node, and in a new cluster until its first join. */
-bool histories_are_local(const struct shard *sh);
 /* The partition of the history with this name, or the shard of a local one. */
 uint32_t history_place(const struct shard *sh, struct bytes name);
 /* Whether this shard is to run that history. *p is its partition, or NULL for a local one. */

@@ -75,7 +75,7 @@ struct partition_outage {
     uint64_t
         is_unknown;     /* as spills, but only for messages: nobody can tell this node who subscribes there */
     bool has_no_groups; /* none was ever founded, so none can have a subscriber */
-    bool is_alone;      /* has_no_groups, and the node neither has nor expects another member */
+    bool is_alone;      /* has_no_groups, no founding has begun, and the node expects no other member */
     bool is_upgrading;  /* nodes of an older release are members: persistent clients are refused */
     uint32_t disk_wait_ms; /* see peers_disk_wait_ms() */
 };

@@ -7,6 +7,7 @@
 #include "node/core/backlog/consumer.h"
 #include "node/core/history/request.h"
 #include "node/core/history/serve.h"
+#include "node/core/partition/alone.h"
 #include "node/core/partition/route_sync.h"
 #include "node/core/partition/shared_filters.h"
 #include "node/core/partition/slices.h"
@@ -335,7 +336,10 @@ void partitions_on_link(struct shard *sh, void *link)
 
 void partitions_on_outage(struct shard *sh, void *outage)
 {
+    const bool was_alone = sh->partitions->outage.is_alone;
     sh->partitions->outage = *(struct partition_outage *)outage;
+    if (sh->partitions->outage.is_alone != was_alone)
+        (was_alone ? imports_unblock : imports_block)(sh);
     sh->partitions->was_local |= sh->partitions->outage.is_local;
     if (sh->number == 0)
         __atomic_store_n(&sh->node->peers.disk_wait_ms, sh->partitions->outage.disk_wait_ms,

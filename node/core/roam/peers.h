@@ -17,6 +17,7 @@ struct peers {
     uint64_t unknown;            /* peers of which nobody can say what they subscribe to: perhaps all */
     uint64_t partitions_unknown; /* replicated partitions whose routes are not known; written by the shards */
     uint64_t shards_importing;   /* shards that may have local persistent sessions; written by the shards */
+    uint64_t import_blocks;      /* see imports_block(); written by the shards */
     uint64_t importing;          /* peers that have last said that they have such a shard */
     uint64_t sessions_merged;    /* by imports; written by the shards */
     uint64_t partition_changes;  /* grows with what partitions are to store; written by the shards */

@@ -341,6 +341,8 @@ static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
         readers_init();
     if (has_imports)
         world_set_founded(run.world, false);
+    if (has_imports && seed % 7 < 5 && !options.has_histories)
+        world_set_first_alone(run.world);
     if (has_imports && options.has_histories)
         readers_add_local_histories();
     settle();

@@ -161,6 +161,19 @@ static void a_node_that_expects_nobody_serves_at_once(void **state)
     assert_outage(0, 1);
 }
 
+static void the_first_node_is_alone_until_a_member_is_linked(void **state)
+{
+    (void)state;
+    s.is_founded = false;
+    s.expect = 1;
+    s.members_n = 2;
+    assert_false(survey_outage(&s).is_alone);
+    unlink_member(1, false);
+    assert_true(survey_outage(&s).is_alone);
+    s.expect = 2;
+    assert_false(survey_outage(&s).is_alone);
+}
+
 static void a_cluster_is_small_only_without_a_third_member_or_voter(void **state)
 {
     (void)state;
@@ -203,6 +216,7 @@ int main(void)
         cmocka_unit_test_setup(a_majority_has_all_only_since_the_last_founding_and_without_a_recovery, setup),
         cmocka_unit_test_setup(an_old_member_puts_off_the_founding, setup),
         cmocka_unit_test_setup(a_node_that_expects_nobody_serves_at_once, setup),
+        cmocka_unit_test_setup(the_first_node_is_alone_until_a_member_is_linked, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -110,7 +110,8 @@ static bool session_begin(struct intake *t)
 {
     const struct owner who = owner_of_record(&t->record);
     const bool is_new = !t->session;
-    if (!is_new && !owner_lets(t->session, &who))
+    /* A backlog's user and mountpoint are those of any of its workers, and may differ between the copies. */
+    if (!is_new && !t->session->is_backlog && !owner_lets(t->session, &who))
         return false;
     if (is_new)
         session_make(t);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/partition/alone.h"
 #include "node/core/partition/import/import_piece.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -173,6 +174,8 @@ static void import_step(struct shard *sh, struct import *im, uint32_t peer)
         im->stamp = s->stamp;
         im->stored.has_subscriptions = im->is_flushed = false;
     }
+    if (s->is_backlog && s->q) /* unlike other messages, a late job does not reach the partition too */
+        im->last_end = s->q->next;
     if (s->open_publishes) { /* the leader would acknowledge the repeat of a message that was not kept */
         import_move(im, &set->paused);
     } else if (im->stored.has_subscriptions && !im->is_flushed) {
@@ -293,7 +296,8 @@ static void state_publish(struct shard *sh)
     uint64_t *all = &sh->node->peers.shards_importing;
     const uint64_t bit = 1ull << sh->number;
     struct importer *own = sh->partitions->importer;
-    if (sh->partitions->has_local_sessions || own->by_id.n || own->deletions)
+    const bool may_get_backlog = !sh->partitions->outage.is_alone && imports_are_blocked(sh);
+    if (sh->partitions->has_local_sessions || own->by_id.n || own->deletions || may_get_backlog)
         __atomic_or_fetch(all, bit, __ATOMIC_ACQ_REL);
     else
         __atomic_and_fetch(all, ~bit, __ATOMIC_ACQ_REL);
@@ -317,7 +321,7 @@ static void set_pump(struct shard *sh, uint32_t partition)
 {
     struct import_set *set = set_of(sh, partition);
     const uint32_t peer = leader_link(sh, partition);
-    if (peer == LINKS || sh->partitions->outage.is_local >> partition & 1)
+    if (peer == LINKS || sh->partitions->outage.is_local >> partition & 1 || imports_are_blocked(sh))
         return;
     if (sh->partitions->has_local_sessions)
         sessions_find(sh);
