@@ -64,6 +64,28 @@ static void jobs_flow_through_the_join(struct stage *s)
         actor_drop(worker);
         actor_connect(worker, 1, false);
     }
+    /* Leaders are spread after the founding. A job without a key that is on its way then loses its place. */
+    if (worker->is_local && s->world->nodes[0].settings.share_strategy != SHARE_HASH_TOPIC)
+        actor_expect_acked(worker, pub, 2, false, DELIVERY_MS);
+    else
+        actor_expect_all(worker, next, DELIVERY_MS);
+}
+
+static void jobs_wait_behind_a_resumed_window(struct stage *s)
+{
+    uint32_t next = 0;
+    struct actor *worker = group_begin(s);
+    worker->is_deaf = true;
+    actor_connect(worker, 0, false);
+    publish_all(publisher_at(s, 0), "t", &next, JOBS, 2);
+    world_set_founded(s->world, true);
+    stage_run(s, JOIN_MS);
+    actor_drop(worker);
+    actor_connect(worker, 1, false);
+    stage_run(s, 500);
+    actor_drop(worker);
+    worker->is_deaf = false;
+    actor_connect(worker, 1, false);
     actor_expect_all(worker, next, DELIVERY_MS);
 }
 
@@ -96,6 +118,7 @@ static void jobs_outlive_kills_around_the_join(struct stage *s)
 static const struct scenario scenarios[] = {
     {"jobs_wait_for_a_new_worker", jobs_wait_for_a_new_worker, 2 + UNFOUNDED},
     {"jobs_flow_through_the_join", jobs_flow_through_the_join, 2 + UNFOUNDED},
+    {"jobs_wait_behind_a_resumed_window", jobs_wait_behind_a_resumed_window, 2 + UNFOUNDED},
     {"jobs_outlive_kills_around_the_join", jobs_outlive_kills_around_the_join, 2 + UNFOUNDED},
 };
 

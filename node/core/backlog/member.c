@@ -49,6 +49,16 @@ void member_wake(struct group_member *m)
 
 /* ---- room ---- */
 
+/* After a reconnect, the messages that wait to be sent again are neither in flight nor queued. */
+static uint64_t window_used(const struct sendq *q, uint32_t inflight_max)
+{
+    uint64_t used = (uint64_t)q->inflight + q->queued;
+    for (uint64_t seq = q->sent;
+         used < inflight_max && seq < q->win.end && ring_at(&q->win, seq)->state != SLOT_READY; seq++)
+        used += ring_at(&q->win, seq)->state != SLOT_DONE;
+    return used;
+}
+
 /* Jobs are kept in the window alone, so a session with messages on disk takes none. A window that is full of
  * the messages of other subscriptions leaves room for one job, which takes its turn among them. */
 static uint32_t member_room(const struct group_member *m)
@@ -57,7 +67,7 @@ static uint32_t member_room(const struct group_member *m)
     const struct sendq *q = s->q;
     if (!m->sub || !conn_has_room(s->conn) || (q && q->win.end < q->next))
         return 0;
-    const uint64_t used = q ? (uint64_t)q->inflight + q->queued : 0;
+    const uint64_t used = q ? window_used(q, s->inflight_max) : 0;
     if (used < s->inflight_max)
         return (uint32_t)(s->inflight_max - used);
     return q && s->subs_n > 1 && !s->is_stalled && !m->leases && q->sent >= m->taken_end;
