@@ -101,7 +101,9 @@ void member_join(struct group_member *m)
     struct shard *sh = s->shard;
     const uint32_t to = queue_place(sh, member_id(m));
     const uint32_t peer = node_is_alone(sh) ? LINK_SELF : leader_link(sh, to);
-    if (peer == LINKS)
+    /* The import is about to close this connection, and the jobs on their way would lose their places. */
+    const bool awaits_import = m->is_local && !node_is_alone(sh) && session_is_persistent(s);
+    if (peer == LINKS || awaits_import)
         return;
     endpoint_connect(sh, &sh->groups->joined, &m->end, peer, to);
     m->received = m->leases = m->moved_n = 0;

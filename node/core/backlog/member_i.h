@@ -14,7 +14,7 @@ static inline struct bytes member_id(const struct group_member *m)
 
 /* Has member_update() called at the end of the turn. */
 void member_wake(struct group_member *m);
-/* Does nothing while the backlog has no leader. */
+/* Does nothing while the backlog has no leader, or the session waits for its first import. */
 void member_join(struct group_member *m);
 void member_leave(struct group_member *m, enum leave_cause cause);
 /* Tells the backlog of the member's room, and unless seq is 0 of a job. The member has joined. */
