@@ -21,8 +21,8 @@ static inline uint32_t queue_place(const struct shard *sh, struct bytes id)
 }
 
 /* No import of this node proceeds while jobs can move between its local sessions: a job could be in two of
- * the copies, or in none. Each shard that is alone blocks them, and so does each such job
- * on its way. The calls are counted, and any shard may unblock. */
+ * the copies, or in none. Each shard that is alone blocks them, and so does each such job on its way. The
+ * calls are counted, and any shard may unblock. */
 static inline void imports_block(struct shard *sh)
 {
     __atomic_add_fetch(&sh->node->peers.import_blocks, 1, __ATOMIC_ACQ_REL);
