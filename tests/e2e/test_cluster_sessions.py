@@ -191,7 +191,7 @@ class Faults(ClusterCase):
 
     def test_a_killed_node_loses_nothing_that_was_promised(self):
         """Killed under a stream to its offline session and to a connected one, back before the others give it up."""
-        nodes, topic = self.cluster(3), unique()
+        nodes, topic = self.cluster(3, {"mqtt.max_mqueue_len": 0}), unique()
         client_id = self.offline(nodes[2], topic)
         watch, numbers = self.connected(nodes[1]), Numbers()
         watch.subscribe(topic, 1)
