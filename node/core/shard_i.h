@@ -194,6 +194,8 @@ struct node {
     uint64_t tag; /* of this life of the node: one after a crash may use a stamp again */
     struct hlc hlc;
     struct peers peers;
+    /* For each partition, the generation of the link over which its routes were last announced; atomic. */
+    uint64_t route_generations[PARTITIONS_MAX];
     struct roster_entry roster[PEERS_MAX]; /* by number, as of the start */
     uint64_t history_readers[1024];        /* see history/reader_count.c; atomic */
 };

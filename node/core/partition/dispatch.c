@@ -158,7 +158,7 @@ static void stale_routes_end(struct shard *sh)
     struct partitions *all = sh->partitions;
     if (all->stale && sh->now_ms >= all->relinked_ms + SNAPSHOT_MS)
         all->stale =
-            sh->now_ms < all->relinked_ms + TUNNEL_GRACE_MS ? partitions_leaderless(sh, all->stale) : 0;
+            sh->now_ms < all->relinked_ms + TUNNEL_GRACE_MS ? partitions_unannounced(sh, all->stale) : 0;
 }
 
 static void traffic_tell(struct shard *sh)

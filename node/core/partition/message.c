@@ -143,11 +143,3 @@ uint32_t leader_link(const struct shard *sh, uint32_t partition)
     const bool serves = l->lead.epoch && !l->has_resigned && !l->paused_until_ms;
     return serves && sh->partitions->links[l->peer].state == PEER_LINK_UP ? l->peer : LINKS;
 }
-
-uint64_t partitions_leaderless(const struct shard *sh, uint64_t partitions)
-{
-    for (uint64_t left = partitions; left; left &= left - 1)
-        if (leader_link(sh, (uint32_t)__builtin_ctzll(left)) != LINKS)
-            partitions &= ~(left & -left);
-    return partitions;
-}

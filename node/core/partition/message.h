@@ -44,7 +44,4 @@ bool links_have_all(const struct shard *sh, const bool flags[LINKS], uint64_t pa
 /* The link by which the leader of a partition is reached now; LINKS: there is none. */
 uint32_t leader_link(const struct shard *sh, uint32_t partition);
 
-/* Those of the partitions, a bit each, that have no leader which this node reaches. */
-uint64_t partitions_leaderless(const struct shard *sh, uint64_t partitions);
-
 #endif

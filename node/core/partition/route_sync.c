@@ -144,9 +144,23 @@ bool announcement_take(struct shard *sh, const struct shard_message *m, struct l
         sync_end(sh, partition);
     if (leadership_eq(&out->lead, &sync->lead)) /* pages are missing */
         return false;
+    __atomic_store_n(&sh->node->route_generations[partition], sh->partitions->links[m->peer].generation,
+                     __ATOMIC_RELEASE);
     known->announced = out->announced = a->announcement;
     REPLY(sh, m, routes_ack, .partition = partition, .announcement = a->announcement);
     return !leadership_eq(&out->lead, &known->lead);
+}
+
+uint64_t partitions_unannounced(const struct shard *sh, uint64_t partitions)
+{
+    for (uint64_t left = partitions; left; left &= left - 1) {
+        const uint32_t partition = (uint32_t)__builtin_ctzll(left), peer = leader_link(sh, partition);
+        const uint64_t generation =
+            __atomic_load_n(&sh->node->route_generations[partition], __ATOMIC_ACQUIRE);
+        if (peer != LINKS && generation == sh->partitions->links[peer].generation)
+            partitions &= ~(left & -left);
+    }
+    return partitions;
 }
 
 bool resignation_take(struct shard *sh, const struct shard_message *m, struct leader *out)

@@ -16,6 +16,10 @@
 bool announcement_take(struct shard *sh, const struct shard_message *m, struct leader *out);
 /* Reads the leader from MESSAGE_RESIGNING or MESSAGE_RESIGNED. False: this node knows another one. */
 bool resignation_take(struct shard *sh, const struct shard_message *m, struct leader *out);
+/* Returns those of the partitions, a bit each, whose routes no leader keeps current: this node reaches none,
+ * or has not heard from it since their link lost frames. Such a leader may have restarted, and lead no more.
+ */
+uint64_t partitions_unannounced(const struct shard *sh, uint64_t partitions);
 /* Runs the next slice of sweeping or resetting, if there is one. */
 void route_sync_step(struct shard *sh, uint32_t partition);
 

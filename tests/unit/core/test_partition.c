@@ -83,6 +83,22 @@ static void a_message_waits_for_routes_that_may_have_been_missed(void **state)
     assert_int_equal(sent_take(MESSAGE_PUBLISH, 0).id, 0);
 }
 
+/* The peer may have restarted, and another leader may have taken a subscription of v. */
+static void routes_are_not_trusted_after_lost_frames(void **state)
+{
+    struct peer_link link = t.b->sh->partitions->links[PEER];
+    (void)state;
+    peer_lead();
+    link.generation++;
+    partitions_on_link(t.b->sh, mem_dup(&link, sizeof link));
+    tunnel_open_for(TUNNEL + 1, TUNNEL, 0);
+    tunnel_publish('v', 1);
+    assert_int_not_equal(sent_take(MESSAGE_PUBLISH, 0).id, 0);
+    peer_lead();
+    tunnel_publish('v', 1);
+    assert_int_equal(sent_take(MESSAGE_PUBLISH, 0).id, 0);
+}
+
 static void a_long_outbox_leaves_the_memory_and_comes_back_in_order(void **state)
 {
     enum { MESSAGES = 50, BURST = 5, MEMORY_BYTES = 400 };
@@ -446,6 +462,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_message_waits_until_all_routes_are_known, setup, teardown),
         cmocka_unit_test_setup_teardown(a_message_waits_for_routes_that_may_have_been_missed, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(routes_are_not_trusted_after_lost_frames, setup, teardown),
         cmocka_unit_test_setup_teardown(a_long_outbox_leaves_the_memory_and_comes_back_in_order, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_new_tunnel_puts_a_fence_into_the_stream, setup, teardown),

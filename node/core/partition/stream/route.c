@@ -5,6 +5,7 @@
 #include "node/core/conn.h"
 #include "node/core/partition/broadcast.h"
 #include "node/core/partition/message.h"
+#include "node/core/partition/route_sync.h"
 #include "node/core/partition/shared_filters.h"
 #include "node/core/note.h"
 #include "node/core/deliver.h"
@@ -138,7 +139,7 @@ void stream_route(struct shard *sh, struct publication *p, const struct match *m
     else
         to.partitions |= unknown;
     if (unlikely(sh->partitions->stale) && p->m.qos && !obstacle && !sh->partitions->outage.has_no_groups)
-        to.partitions |= partitions_leaderless(sh, sh->partitions->stale);
+        to.partitions |= partitions_unannounced(sh, sh->partitions->stale);
     if (is_replicated) {
         to.partitions |= 1ull << (by->partition - 1); /* its newest routes are not announced yet */
         to.peers = peers_of_slots(peers, match->peers);
