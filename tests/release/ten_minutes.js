@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The README's "Ten minutes in the dashboard", against a node at the default ports. Started by test_release.py.
 import { spawn, spawnSync } from "node:child_process";
-import { PASSWORD, env, launch, logIn, open, same, until } from "../browser/browser.js";
+import { PASSWORD, env, go, launch, logIn, open, same, until } from "../browser/browser.js";
 
 const browser = await launch();
 const terminal = spawn("stdbuf", ["-oL", "mosquitto_sub", "-t", "test", "-t", "alert", "-v", "-d"]);
@@ -21,7 +21,7 @@ try {
   await page.getByRole("heading", { name: "Overview", exact: true }).waitFor();
 
   await until(() => printed.includes("SUBACK"), "mosquitto_sub subscribes");
-  await page.getByTestId("nav-socket").click();
+  await go(page, "tools");
   await page.getByTestId("connect").click();
   await page.getByTestId("socket-state").getByText("connected", { exact: true }).waitFor();
   await page.getByTestId("subscribe").click();
@@ -32,15 +32,15 @@ try {
   publish("test", "hello");
   await received("hello").waitFor();
 
-  await page.getByTestId("nav-plugins").click();
+  await go(page, "plugins");
   const toggle = page.locator("tbody tr", { hasText: "stamp" }).getByTestId("toggle");
   if ((await toggle.innerText()).includes("Start")) await toggle.click();
   await toggle.getByText("Stop").waitFor();
-  await page.getByTestId("nav-socket").click();
+  await go(page, "tools");
   publish("test", "stamped");
   await received("stamped").getByText(/received: \d{4}-/).waitFor();
 
-  await page.getByTestId("nav-rules").click();
+  await go(page, "rules");
   await page.getByTestId("rule-add").click();
   await field("filter").fill("plant/#");
   await page.getByRole("group", { name: "Keys of the message, to compare" }).getByRole("button", { name: /^t / }).click();
