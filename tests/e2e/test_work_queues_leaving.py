@@ -38,6 +38,7 @@ class Leaving(Workers):
         work([first], lambda: first.got)
         first.client.disconnect()
         for job in range(4):     # each finishes one job, and leaves with the next
+            self.await_row(nodes[2], backlog=6 - job, inflight=0)
             worker = self.holder(nodes[job % 3], f"w{job}", is_persistent=job % 2 == 1)
             self.assertEqual(worker.got, [job])
             worker.client.send(wire.ack(wire.PUBACK, worker.packets[0].pid))
