@@ -70,7 +70,7 @@ static void worker_mail(struct worker *w)
     void *item;
 
     while ((item = mailbox_next(&chain, &kind))) {
-        w->mails++;
+        w->mails += kind == MAILBOX_BAG ? ((const struct mailbag *)item)->n : 1;
         switch (kind) {
         case MAILBOX_BAG:
             shard_on_mail(w->shard, item);
