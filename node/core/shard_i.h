@@ -98,13 +98,14 @@ struct shard {
     struct outpool outpool;
     struct msg_pool msg_pool;
     struct payloads payloads;
-    struct list dirty;           /* connections */
-    struct list replays;         /* that wait for retained messages to be stored */
-    uint32_t replays_holding;    /* that hold live messages aside */
-    struct list replays_tired;   /* that go on in the next turn */
-    bool replays_are_called;     /* in which they are looked at */
-    uint64_t retained_mail_seen; /* changes by other shards whose live messages have come */
-    struct list conns;           /* all */
+    struct list dirty;              /* connections */
+    struct list replays;            /* that wait for retained messages to be stored */
+    uint32_t replays_holding;       /* that hold live messages aside */
+    struct list replays_tired;      /* that go on in the next turn */
+    bool replays_are_called;        /* in which they are looked at */
+    uint64_t retained_mail_seen;    /* changes by other shards whose live messages have come */
+    uint64_t retained_mail_awaited; /* the same, once the shard's call to itself has arrived */
+    struct list conns;              /* all */
     uint32_t conns_n;
     uint32_t online_n;       /* sessions with a connection or a tunnel */
     uint32_t clients_n;      /* accepted clients with a socket here, wherever their sessions are */

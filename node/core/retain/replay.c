@@ -86,10 +86,8 @@ void replay_add(struct conn *c, struct subscription *sub)
         list_init(&c->replay->wait_link);
     }
     wait_anew(c->replay);
-    const uint64_t in_mail = changes_in_mail(c->shard, &c->replay->fence);
-    c->replay->may_fence_again = in_mail != 0;
-    /* A turn later, a stored session's retained messages would miss the commit of their SUBACK. */
-    c->replay->changes_in_mail = session_is_persistent(c->session) ? 0 : in_mail;
+    c->replay->changes_in_mail = changes_in_mail(c->shard, &c->replay->fence);
+    c->replay->may_fence_again = c->replay->changes_in_mail != 0;
     replay_del(c, sub);
     struct replay_item *it = mem_zalloc(sizeof *it);
     it->sub = sub;
@@ -169,13 +167,53 @@ static void hurry(struct shard *sh, const struct replay *r)
 
 static void wake(struct shard *sh, void *arg);
 
+/* Returns true, and has wake() called later, if the changes before the fence are not all stored yet. */
+static bool fence_await(struct shard *sh, struct replay *r)
+{
+    if (retained_fence_is_passed(sh->node, &r->fence))
+        return false;
+    if (list_is_empty(&r->wait_link)) {
+        list_push(&sh->replays, &r->wait_link);
+        hurry(sh, r);
+    }
+    __atomic_or_fetch(&sh->node->replays_waiting, 1ull << sh->number, __ATOMIC_ACQ_REL);
+    __atomic_thread_fence(__ATOMIC_SEQ_CST);           /* the flag is set before the counts are read again */
+    if (retained_fence_is_passed(sh->node, &r->fence)) /* done between the look and the flag */
+        shard_call(sh, sh->number, wake, NULL);
+    return true;
+}
+
+static void on_mail_seen(struct shard *sh, void *arg)
+{
+    sh->retained_mail_seen = sh->retained_mail_awaited;
+    wake(sh, arg);
+}
+
+/* Returns true, and has wake() called later, if live messages from before the fence may be in the mailbox.
+ * The fence has been passed, so they were posted, and a call to the shard itself comes behind them. */
+static bool mail_await(struct shard *sh, struct replay *r)
+{
+    if (r->changes_in_mail <= sh->retained_mail_seen)
+        return false;
+    if (list_is_empty(&r->wait_link))
+        list_push(&sh->replays, &r->wait_link);
+    if (sh->retained_mail_awaited == sh->retained_mail_seen) {
+        sh->retained_mail_awaited = r->changes_in_mail;
+        shard_call(sh, sh->number, on_mail_seen, NULL);
+    }
+    return true;
+}
+
 /* A live message may have been sent to this shard for a subscriber who has left since. Then a newer one may
  * be only in the store, and a second fence shows which is newer. In a cluster, the barrier sets that fence.
  */
-static bool needs_second_fence(const struct replay *r)
+static bool second_fence_await(struct shard *sh, struct replay *r)
 {
-    return r->may_fence_again && r->aside_n > r->fenced_n &&
-           retained_fence_is_passed(r->conn->shard->node, &r->fence);
+    if (!r->may_fence_again || r->aside_n <= r->fenced_n)
+        return false;
+    wait_anew(r);
+    r->may_fence_again = false;
+    return fence_await(sh, r);
 }
 
 /* False: it has to wait, or its connection has ended. */
@@ -183,30 +221,12 @@ static bool start(struct replay *r)
 {
     struct conn *c = r->conn;
     struct shard *sh = c->shard;
-    if (r->barrier)
+    if (r->barrier || fence_await(sh, r) || mail_await(sh, r) || second_fence_await(sh, r))
         return false;
-    if (r->changes_in_mail && retained_fence_is_passed(sh->node, &r->fence)) {
-        if (list_is_empty(&r->wait_link))
-            list_push(&sh->replays, &r->wait_link);
-        shard_call(sh, sh->number, wake, NULL); /* comes behind that mail */
-        return false;
-    }
-    if (needs_second_fence(r)) {
-        wait_anew(r);
-        r->may_fence_again = false;
-    }
-    if (!retained_fence_is_passed(sh->node, &r->fence)) {
-        if (list_is_empty(&r->wait_link)) {
-            list_push(&sh->replays, &r->wait_link);
-            hurry(sh, r);
-        }
-        __atomic_or_fetch(&sh->node->replays_waiting, 1ull << sh->number, __ATOMIC_ACQ_REL);
-        __atomic_thread_fence(__ATOMIC_SEQ_CST); /* the flag is set before the counts are read again */
-        if (retained_fence_is_passed(sh->node, &r->fence)) /* done between the look and the flag */
-            shard_call(sh, sh->number, wake, NULL);
-        return false;
-    }
     r->is_started = true;
+    /* The retained messages have missed the commit of the subscription, so the SUBACK waits for theirs. */
+    for (uint32_t i = 0; r->changes_in_mail && session_is_persistent(c->session) && i < r->held_n; i++)
+        session_await_store(c->session, pending_ref(r->held[i]));
     held_release(c);
     if (c->replay == r)
         replay_aside_release(r);
@@ -311,14 +331,8 @@ static void wake(struct shard *sh, void *arg)
     __atomic_and_fetch(&sh->node->replays_waiting, ~(1ull << sh->number), __ATOMIC_ACQ_REL);
     list_splice(&ready, &sh->replays);
     struct list *l;
-    while ((l = list_pop(&ready))) {
-        struct replay *r = container_of(l, struct replay, wait_link);
-        if (r->changes_in_mail && retained_fence_is_passed(sh->node, &r->fence)) {
-            sh->retained_mail_seen = r->changes_in_mail;
-            r->changes_in_mail = 0;
-        }
-        replay_run(r->conn);
-    }
+    while ((l = list_pop(&ready)))
+        replay_run(container_of(l, struct replay, wait_link)->conn);
 }
 
 void retained_on_stored(struct shard *sh, uint64_t n, enum err result)

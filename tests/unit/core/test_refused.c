@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "tests/unit/core/broker.h"
+#include "tests/unit/core/two_shards.h"
 
 /* Publishes with QoS 1 and 2, and is told that it was done. */
 static void publish_acked(struct client *s, uint8_t flags, const char *topic, const char *payload)
@@ -130,32 +130,13 @@ static void the_log_says_it_once(void **state)
 
 /* ---- by another worker ---------------------------------------------------------------------------- */
 
-static void carry(struct broker *b)
-{
-    for (uint32_t from = 0; from < 2; from++) {
-        struct mailbag *bag = shard_outbox_take(node_shard(b->node, from), 1 - from);
-        if (bag)
-            shard_on_mail(node_shard(b->node, 1 - from), bag);
-    }
-}
-
-/* Whoever connects next lives there. */
-static void at_shard(struct broker *b, uint32_t number)
-{
-    b->sh = node_shard(b->node, number);
-    broker_clock_set(b);
-}
-
 /* A subscriber of t/# on shard 1 is away; one message is in its queue, where there is room for one. The
  * publisher is on shard 0. */
 static struct broker *two_shards(struct client *s, const struct connect_how *how)
 {
-    struct broker *b = broker_new();
+    struct broker *b = broker_with_two_shards();
     struct client a;
-    b->conf.shards = 2;
     b->settings.queue_len_max = 1;
-    node_free(b->node);
-    broker_boot(b);
     at_shard(b, 1);
     open_subscribed(b, &a, &keeper);
     client_lose(&a);

@@ -3,7 +3,7 @@
 /* Retained messages on their way to a new subscriber, and the live ones that meet them: what a client sees
  * last of a topic is the newest, and looking through many takes a bounded piece of a turn. */
 
-#include "tests/unit/core/broker.h"
+#include "tests/unit/core/two_shards.h"
 
 #include "node/core/retain/replay_i.h"
 #include "node/core/retain/retained_scan.h"
@@ -87,6 +87,40 @@ static void the_newest_comes_last(void **state)
             check_order(&keeper5, qos, flags[i]);
         }
     }
+}
+
+/* v1 was mailed for a subscriber who has left since, so v2 is only in the store. */
+static void check_order_with_old_mail(const struct connect_how *who)
+{
+    struct broker *b = broker_with_two_shards();
+    struct client s, gone, p;
+    open_sender(b, &p, &sender5);
+    at_shard(b, 1);
+    open_sender(b, &s, who);
+    broker_commit(b);
+    open_sender(b, &gone, &(struct connect_how){.id = "gone", .version = V311, .clean = true});
+    client_subscribe(&gone, 1, "t", 0);
+    client_publish(&p, RETAIN, 0, "t", "v1");
+    client_lose(&gone);
+    client_publish(&p, RETAIN, 0, "t", "v2");
+    at_shard(b, 0);
+    broker_commit(b);
+    at_shard(b, 1);
+    client_subscribe(&s, 1, "t", 0);
+    carry(b);
+    broker_commit(b);
+    expect_message(&s, false, "v1");
+    expect_message(&s, true, "v2");
+    client_lose(&s);
+    client_lose(&p);
+    broker_free(b);
+}
+
+static void the_newest_comes_behind_mail_of_another_shard(void **state)
+{
+    (void)state;
+    check_order_with_old_mail(&(struct connect_how){.id = "keeper", .version = V311, .clean = true});
+    check_order_with_old_mail(&keeper5);
 }
 
 /* The connection ends while the commit is awaited: what a session keeps is in its queue. */
@@ -358,10 +392,15 @@ static void one_look_among_many(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_newest_comes_last),    cmocka_unit_test(what_waits_is_kept),
-        cmocka_unit_test(only_its_own_topics_wait), cmocka_unit_test(too_much_to_wait),
-        cmocka_unit_test(amid_a_long_replay),       cmocka_unit_test(where_to_look_next),
-        cmocka_unit_test(few_steps_to_few_matches), cmocka_unit_test(one_look_among_many),
+        cmocka_unit_test(the_newest_comes_last),
+        cmocka_unit_test(what_waits_is_kept),
+        cmocka_unit_test(only_its_own_topics_wait),
+        cmocka_unit_test(too_much_to_wait),
+        cmocka_unit_test(amid_a_long_replay),
+        cmocka_unit_test(where_to_look_next),
+        cmocka_unit_test(few_steps_to_few_matches),
+        cmocka_unit_test(one_look_among_many),
+        cmocka_unit_test(the_newest_comes_behind_mail_of_another_shard),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
