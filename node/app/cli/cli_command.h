@@ -41,7 +41,7 @@ const struct cli_command *cli_command_find(const char *name); /* by name or alia
 /* The configuration that the command line and the environment ask for, problems printed to stderr; NULL when
  * it has errors. Warnings are printed when files are checked. */
 struct config *cli_config_load(const struct cli *cli, enum config_files files);
-/* The same for `covey restore`: listeners may depend on the cluster settings of the backup. */
+/* The configuration for `covey restore`, whose listeners may depend on the cluster settings of the backup. */
 struct config *cli_config_load_for_restore(const struct cli *cli);
 /* The file that will be read; NULL: none. */
 const char *cli_config_file(const struct cli *cli);
