@@ -73,6 +73,28 @@ static void republished_once(struct stage *s)
     }
 }
 
+/* The publisher's session is clean, so its node serves it without the partitions. */
+static void republished_by_a_node_that_is_cut_off(struct stage *s)
+{
+    struct actor *subscribers[SUBSCRIBERS], *pub = actor_new(s, "pub");
+    uint32_t next = 0;
+    subscribers_create(s, subscribers);
+    pub->is_local = true;
+    actor_connect(pub, 0, true);
+    publish_all(pub, "in", &next, FEW, 1);
+    world_cut_link(s->world, 0, 1);
+    world_cut_link(s->world, 0, 2);
+    for (uint32_t second = 0; second < 20; second++) {
+        actor_publish(pub, "in", next++, 1 + second % 2);
+        stage_run(s, 1000);
+    }
+    nodes_heal(s);
+    for (uint32_t i = 0; i < SUBSCRIBERS; i++) {
+        actor_connect(subscribers[i], 0, false);
+        actor_expect_acked(subscribers[i], pub, 1, false, WAIT_MS);
+    }
+}
+
 static bool has_message(void *actor)
 {
     return ((const struct actor *)actor)->got_n > 0;
@@ -103,6 +125,7 @@ static void will_republished(struct stage *s)
 static const struct scenario scenarios[] = {
     {"republished_once_in_a_cluster", republished_once, 3},
     {"republished_once_on_a_single_node", republished_once, 1},
+    {"republished_by_a_node_that_is_cut_off", republished_by_a_node_that_is_cut_off, 3},
     {"will_republished_in_a_cluster", will_republished, 3},
     {"will_republished_on_a_single_node", will_republished, 1},
 };

@@ -93,9 +93,14 @@ static bool republish(struct shard *sh, struct publication *trigger, const struc
         publication_deliver(sh, &p, match);
     else if (ok)
         publication_route(sh, &p, match);
+    /* An outage passes, so the trigger is refused, and its publisher sends it again. */
+    if (unlikely(p.failed == RC_UNSPECIFIED_ERROR) && p.pending) {
+        trigger->failed = p.failed;
+        ok = effect_fail(sh, trigger, f, "the partition of a subscriber has no leader");
+    }
     if (unlikely(ok && (p.failed || (!p.receivers && p.refused))))
         ok = effect_fail(sh, trigger, f, "there was no room to queue or to store the message");
-    p.refused = p.failed = 0; /* the rule counts the failure; the triggering message is not affected */
+    p.refused = p.failed = 0; /* the rule counts the failure */
     publication_fini(sh, &p);
     return ok;
 }
