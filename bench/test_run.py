@@ -156,6 +156,8 @@ class Reports(unittest.TestCase):
         both = results.merged([first, second])
         self.assertEqual(results.lines(both["scenarios"][0])[0].cells["covey"].values, (100.0, 300.0, 900.0))
         self.assertIn("2 to 3 rounds", text.report(both))
+        later = {**second, "machine": {**second["machine"], "commit": "later"}}
+        self.assertIn(f"commit {first['machine']['commit']} and later.", text.report(results.merged([first, second, later])))
         second["options"]["workers"] = 2
         with self.assertRaisesRegex(Problem, "different options"):
             results.merged([first, second])

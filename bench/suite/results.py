@@ -125,7 +125,7 @@ def all_runs(document: Document) -> list[dict[str, Any]]:
 
 
 def merged(documents: list[Document]) -> Document:
-    """One document with the runs of all. Date and commit are those of the first."""
+    """One document with the runs of all. It has the date of the first, and names the commits of all."""
     first = documents[0]
     scenarios: dict[str, dict[str, Any]] = {}
     for document in documents:
@@ -139,7 +139,9 @@ def merged(documents: list[Document]) -> Document:
                     cases.append(known := {**case, "runs": {}})
                 for key, runs in case["runs"].items():
                     known["runs"].setdefault(key, []).extend(runs)
-    return {**first, "scenarios": sorted(scenarios.values(), key=lambda s: s.get("place", 0)),
+    commits = " and ".join(dict.fromkeys(d["machine"]["commit"] for d in documents))
+    return {**first, "machine": {**first["machine"], "commit": commits},
+            "scenarios": sorted(scenarios.values(), key=lambda s: s.get("place", 0)),
             "brokers": {key: broker for d in documents for key, broker in d["brokers"].items()},
             "left_out": [text for d in documents for text in d["left_out"]]}
 
