@@ -168,17 +168,25 @@ static void entry_add(struct call *c, const struct written *w, struct bytes rule
     rules_put(c, w, w->is_first ? line : rules, w->is_first ? rules : line);
 }
 
+/* Without a topic, the option would be taken for one. */
+static bool topic_check(struct call *c, const struct written *w)
+{
+    if (bytes_eq(w->entry.filter, bytes_str("--first")))
+        call_fail(c, "The topic before --first is missing.");
+    return c->status == 0;
+}
+
 static void change(struct call *c, bool is_new)
 {
     struct written w = {0};
-    if (rule_read(c, &w)) {
+    if (rule_read(c, &w) && (!is_new || topic_check(c, &w))) {
         const struct registry_record *m =
             registry_find(devices_registry(c->env->api->devices), w.who.kind, w.who.name);
         struct bytes rules = m ? m->value : bytes_of(NULL, 0);
         const uint8_t *at = line_find(rules, &w.line);
         const char *too_old = device_rules_members_check(c->env->conf.node, buffer_bytes(&w.line));
         if (is_new && at)
-            call_fail(c, "There is such an ACL entry.");
+            call_failf(c, "There is such an ACL entry.%s", w.is_first ? " To move it, delete it first." : "");
         else if (is_new && too_old)
             call_fail(c, too_old);
         else if (is_new)

@@ -213,6 +213,8 @@ class BesideFiles(DevicesCase):
         denial = "deny user greta subscribe a/secret/#"
         self.assertEqual(at_terminal(node, "acl add allow user greta all a/#"), (0, "ok\n"))
         self.assertIn("overruled by an earlier one", at_terminal(node, f"acl add {denial}")[1])
+        self.assertIn("To move it, delete it first", at_terminal(node, f"acl add {denial} --first")[1])
+        self.assertEqual(at_terminal(node, "acl add deny user greta subscribe --first"), (1, "The topic before --first is missing.\n"))
         self.ctl(node, "acl", "del", *denial.split())
         self.assertEqual(at_terminal(node, f"acl add {denial} --first"), (0, "ok\n"))
         until(lambda: self.ctl(node, *"acl check --username greta subscribe a/secret/x".split()).startswith("deny by rule 1"), 20, node.log)
