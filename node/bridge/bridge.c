@@ -418,7 +418,7 @@ struct bridge *bridge_new(const struct bridge_env *env, const char *name, const 
     b->conf.shared_former = json_deep_copy(shared_former);
     snprintf(b->name, sizeof b->name, "%s", name);
     snprintf(b->local_id, sizeof b->local_id, BRIDGE_ID_PREFIX "%s", name);
-    snprintf(b->default_id, sizeof b->default_id, "%s.%s", env->site, name);
+    snprintf(b->default_id, sizeof b->default_id, BRIDGE_DEFAULT_ID, env->site, name);
     snprintf(b->status.server, sizeof b->status.server, "%s", option_text(b->conf.keys, "server", ""));
     b->status.state = BRIDGE_STANDBY;
     b->condvar = condvar_new();

@@ -10,6 +10,9 @@
 
 #include "node/bridge/relay.h"
 
+/* The format of a default client id, for bridge_env.site and the bridge's name. */
+#define BRIDGE_DEFAULT_ID "%s.%s"
+
 struct log_sink;
 
 /* The parts of a node that all its bridges use. The pointers outlive the bridges. */

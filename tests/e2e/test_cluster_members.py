@@ -2,6 +2,7 @@
 """A node that joins is a full member or admits nobody, and the cluster says what only one node can do."""
 import json
 import os
+import socket
 import urllib.error
 import urllib.request
 from typing import Any
@@ -138,6 +139,17 @@ class SinglePoints(TokenCase):
         self.assertNotIn("no_listener", other.ask("api", "/cluster/single_points"))
         first.stop()
         until(lambda: "no_listener" in health(other, "problems"), WAIT, other.log)
+
+    def test_a_bridge_that_would_leave_its_session_behind_is_named(self) -> None:
+        incoming = {"server": "127.0.0.1:1", "in": ["down/#"]}
+        bridges = {"office": incoming, "named": {**incoming, "clientid": "plant"}, "outgoing": {"server": "127.0.0.1:1", "out": ["up/#"]}}
+        machines = self.machines(1, each={0: {"bridges": bridges}})
+        advice = f"first:\n  bridges.office: clientid: {socket.gethostname()}.office\n"
+        status, seen = at_terminal(machines.nodes[0], "cluster init", "n\n")
+        self.assertEqual((status, f"{advice}Go on" in seen, "restarts" in seen), (1, True, False), seen)
+        scripted = machines.typed(0, "covey cluster init")
+        self.assertEqual((scripted.returncode, f"{advice}The node restarts" in scripted.stderr), (0, True), scripted.stderr)
+        self.assertNotIn("clientid", machines.typed(0, "covey cluster init").stderr)
 
     def test_the_first_nodes_listeners_and_bridges_are_named_and_shared(self) -> None:
         bridge = netns.Bridge("10.88.3")

@@ -7,6 +7,7 @@
 #include "cluster/io/join_token.h"
 #include "node/admin/nodes/access_copy.h"
 #include "node/admin/nodes/command_cluster.h"
+#include "node/app/cli/cli_bridge_ids.h"
 #include "node/app/cli/cli_share.h"
 #include "node/app/cli/ctl_rows.h"
 #include "proto/base/check.h"
@@ -63,11 +64,22 @@ static bool restart_await(const struct config *conf)
     return is_member;
 }
 
+/* Returns the number of members; 0 for a single node. */
+static size_t members_ask(const struct config *conf)
+{
+    json_t *status = status_ask(conf);
+    const size_t n = json_array_size(json_object_get(status, "members"));
+    json_decref(status);
+    return n;
+}
+
 /* A node that restarts closes the connection without a word. */
 static bool enroll(const struct config *conf, const char *const *words, size_t n)
 {
     char *text;
     int status = 0;
+    if (!members_ask(conf) && !cli_bridge_ids_confirm(conf))
+        return false;
     const enum err e = cli_ctl_text(conf, words, n, &text, &status);
     const bool restarts = (e == OK || e == ERR_IO) && !status && !*text;
     fputs(text, stderr);
@@ -101,14 +113,6 @@ static int token_print(const struct config *conf, const char *ttl)
     return 0;
 }
 
-static bool is_alone(const struct config *conf)
-{
-    json_t *status = status_ask(conf);
-    const size_t members_n = json_array_size(json_object_get(status, "members"));
-    json_decref(status);
-    return members_n == 1;
-}
-
 static int init_run(const struct config *conf, const char *const *args, size_t n)
 {
     const char *words[WORDS_MAX] = {"cluster", "init"}, *ttl = NULL;
@@ -129,7 +133,8 @@ static int init_run(const struct config *conf, const char *const *args, size_t n
     }
     if (!enroll(conf, words, words_n))
         return 1;
-    const bool is_shared = cli_share_run(conf, share == SHARE_OFFERED && !is_alone(conf) ? SHARE_NO : share);
+    const bool is_shared =
+        cli_share_run(conf, share == SHARE_OFFERED && members_ask(conf) != 1 ? SHARE_NO : share);
     return token_print(conf, ttl) || !is_shared;
 }
 

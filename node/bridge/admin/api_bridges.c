@@ -24,6 +24,12 @@ static void topics_put(json_t *row, const json_t *record)
     json_put(row, "topics_in", read_from[SIDE_REMOTE]);
 }
 
+static void default_id_put(json_t *row, const struct bridge_manager *m, const char *name)
+{
+    if (!*option_text(bridge_manager_record(m, bytes_str(name)), "clientid", ""))
+        json_put(row, "default_clientid", json_sprintf(BRIDGE_DEFAULT_ID, bridge_manager_env(m)->site, name));
+}
+
 static json_t *row(const struct api_call *c, const char *name, const struct bridge_status *s)
 {
     const struct relay_counts *n = &s->counts;
@@ -74,6 +80,7 @@ static void list(struct api_call *c)
     for (size_t i = 0; (name = bridge_manager_status_at(c->env->conf.bridges, i, &s)); i++) {
         json_t *o = row(c, name, &s);
         topics_put(o, bridge_manager_record(c->env->conf.bridges, bytes_str(name)));
+        default_id_put(o, c->env->conf.bridges, name);
         json_push(rows, o);
     }
     if (c->env->conf.cluster && !c->is_local)
@@ -86,6 +93,7 @@ API_SHAPE(bridge_shape, "bridge", API_HAS("name", STRING, "The name of the bridg
           API_HAS("state", STRING,
                   "off, paused, standby, idle, connecting, syncing, connected or disconnected"),
           API_HAS("server", STRING, "The server of the last connection"),
+          API_MAY("default_clientid", STRING, "The client id at the other broker, if clientid is not set"),
           API_MAY("since", TIME, "When the state or the error began"),
           API_MAY("error", STRING, "Why the bridge is disconnected, or what a broker refuses"),
           API_MAY("last_drop", STRING, "The topic of the last dropped message, and the reason"),

@@ -119,7 +119,8 @@ static void test_login_set(const struct api_call *c, json_t *keys)
     json_put(keys, "clean_start", json_boolean(!*id || is_in_use));
     if (!*id)
         json_put(keys, "clientid",
-                 json_sprintf("%s.%s.test", bridge_manager_env(c->env->conf.bridges)->site, api_param(c, 0)));
+                 json_sprintf(BRIDGE_DEFAULT_ID ".test", bridge_manager_env(c->env->conf.bridges)->site,
+                              api_param(c, 0)));
     else if (is_in_use)
         json_put(keys, "clientid", json_sprintf("%s.test", id));
 }
