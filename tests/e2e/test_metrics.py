@@ -12,7 +12,7 @@ import harness
 import wire
 from api import Api, ApiCase
 from cluster import ClusterCase
-from harness import until
+from harness import WORKERS, until
 from test_rules import Receiver
 
 NAME = r"(?:covey|process)_[a-z0-9_]+"
@@ -89,7 +89,7 @@ class Metrics(ClusterCase, ApiCase):
                             ('covey_messages_sent_total{qos="0"}', 10), ('covey_packets_of_type_received_total{type="subscribe"}', 1),
                             ('covey_messages_dropped_total{reason="no_subscribers"}', 0), ("covey_live_connections", 1)):
             self.assertEqual(after[name] - before[name], count, name)
-        self.assertEqual(after["covey_workers"], 2)
+        self.assertEqual(after["covey_workers"], WORKERS)
         self.assertGreater(after["process_resident_memory_bytes"], 1 << 20)
         self.assertEqual([n for n in after if n.startswith("covey_node_info{")],
                          ['covey_node_info{node="covey@127.0.0.1",version="%s"}' % harness.covey("version").stdout.split()[1]])
