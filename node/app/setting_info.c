@@ -24,10 +24,10 @@ static const char *const may_differ[] = {
     "backup.max_age", "backup.passphrase_file", "dashboard.token_expired_time",
     /* what only its first start reads */
     "dashboard.default_*"};
-static const char *const access_keys[] = {"authentication.*",     "authorization.*",
-                                          "user_sources",         "plugins.*",
-                                          "mqtt.allow_anonymous", "mqtt.use_username_as_clientid",
-                                          "mqtt.client_attrs",    "mqtt.publisher_properties"};
+static const char *const access_keys[] = {
+    "authentication.*",  "authorization.*",           "user_sources",
+    "plugins.*",         "mqtt.allow_anonymous",      "mqtt.use_username_as_clientid",
+    "mqtt.client_attrs", "mqtt.publisher_properties", "histories"};
 /* A listener that is a cluster setting is one listener on all nodes, so they have to agree on these keys of
  * it. */
 static const char *const listener_access_keys[] = {

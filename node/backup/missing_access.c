@@ -19,7 +19,7 @@ static const char *access_mark_path(char out[PATH_MAX], const char *data_dir)
 
 static bool controls_access(const struct admin_setting *m)
 {
-    return m && m->decides_access && m->compared && !drift_allows_anonymous(m->key, bytes_str(m->value));
+    return m && m->decides_access && m->compared && !drift_restricts_nobody(m->key, bytes_str(m->value));
 }
 
 json_t *missing_access_list(const struct admin_env *env)

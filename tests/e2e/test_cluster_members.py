@@ -98,6 +98,24 @@ class Access(TokenCase):
         self.admitted(new, "device")
         self.assertIn("authorization.file", new.ask("config", "diff"))
 
+    def test_the_readers_of_a_history_are_access_control(self) -> None:
+        restricted = {"histories": {"door": {"topic": "door", "readers": ["anna"]}}}
+        machines = self.machines(2, each={0: restricted})
+        first, new = machines.nodes
+        backup, restored = os.path.join(first.dir, "backup"), self.node(start=False)
+        self.assertEqual(first.cli("ctl", "backup", backup).returncode, 0)
+        self.assertEqual(restored.cli("restore", backup).returncode, 0)
+        self.assertEqual(self.code(restored.start()), SERVER_UNAVAILABLE)
+        restored.configure({**restored.settings, **restricted})
+        self.ctl(restored, "reload")
+        self.admitted(restored, "device")
+
+        self.assertIn("agrees with the members in histories.", machines.join(1, machines.init()))
+        self.assertEqual(self.code(new), SERVER_UNAVAILABLE)
+        first.configure({**first.settings, "histories": {"door": {"topic": "door"}}})
+        self.ctl(first, "reload")
+        self.admitted(new, "device")
+
     def test_a_member_of_the_last_release_gives_no_copy(self) -> None:
         machines = self.machines(2, each={0: {"authorization.file": write(os.path.join(scratch(), "acl"), ACL)}})
         old, new = machines.nodes

@@ -219,8 +219,21 @@ const struct api_route api_routes_drift[] = {
 
 /* ---- access control ---- */
 
-bool drift_allows_anonymous(const char *key, struct bytes value)
+static bool histories_are_open(struct bytes text)
 {
+    json_t *all = json_loadb((const char *)text.p, text.n, 0, NULL), *history;
+    const char *name;
+    bool are_open = json_is_object(all);
+    json_object_foreach (all, name, history)
+        are_open &= !json_object_get(history, "readers");
+    json_decref(all);
+    return are_open;
+}
+
+bool drift_restricts_nobody(const char *key, struct bytes value)
+{
+    if (strcmp(key, "histories") == 0)
+        return histories_are_open(value);
     return strstr(key, ".allow_anonymous") && bytes_eq(value, bytes_str("true"));
 }
 
@@ -238,7 +251,7 @@ static const char *lack_find(const struct api_call *c, const json_t *own, const 
     for (size_t i = 0; i < json_array_size(c->parts); i++) {
         const json_t *part = json_array_get(c->parts, i), *row = row_of(part, key);
         if (!is_full_member(c, part) || !digest_of(row) ||
-            drift_allows_anonymous(key, json_bytes(row, "value")))
+            drift_restricts_nobody(key, json_bytes(row, "value")))
             continue;
         if (own_digest && strcmp(own_digest, digest_of(row)) == 0)
             return NULL;

@@ -23,8 +23,9 @@ void drift_alarms_check(struct drift *d, uint64_t wall_ms);
 
 /* The `run` of GET /configs/diff: a node's part. */
 void drift_digests_list(struct api_call *c);
-/* Whether the value only allows anonymous clients, so that a node without it lacks no access control. */
-bool drift_allows_anonymous(const char *key, struct bytes value);
+/* Whether a node without this value lacks no access control: it only allows anonymous clients, or has
+ * histories without readers. */
+bool drift_restricts_nobody(const char *key, struct bytes value);
 /* For a `merge` of those parts. Returns {KEY: a member that has it} of the keys that decide on access, and in
  * which this node agrees with no member that has set them. NULL: no member has answered, other than those
  * that await access control themselves. */
