@@ -28,9 +28,9 @@ OTHER_STACK = re.compile(r"==\d+==WARNING: ASan is ignoring requested __asan_han
 
 
 @functools.lru_cache(None)
-def is_sanitized(program: str) -> bool:
+def is_sanitized(program: str, kinds: tuple[str, ...] = ("asan", "tsan")) -> bool:
     symbols = subprocess.run(["readelf", "--dyn-syms", "--wide", program], capture_output=True, text=True, check=False).stdout
-    return "__asan_init" in symbols or "__tsan_init" in symbols
+    return any(f"__{kind}_init" in symbols for kind in kinds)
 
 
 class Reports:
