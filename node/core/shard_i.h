@@ -104,7 +104,7 @@ struct shard {
     struct list replays_tired;      /* that go on in the next turn */
     bool replays_are_called;        /* in which they are looked at */
     uint64_t retained_mail_seen;    /* changes by other shards whose live messages have come */
-    uint64_t retained_mail_awaited; /* the same, once the shard's call to itself has arrived */
+    uint64_t retained_mail_awaited; /* what retained_mail_seen becomes when the shard's own call arrives */
     struct list conns;              /* all */
     uint32_t conns_n;
     uint32_t online_n;       /* sessions with a connection or a tunnel */

@@ -77,7 +77,7 @@ struct worker {
     struct outshare *input; /* what is read; connections may be sent it from there */
     bool input_is_full;     /* of what is still to be sent */
     uint64_t now_ms;        /* monotonic, as of this turn */
-    uint64_t mails;         /* taken so far; each of a bag counts, as pauses make fewer and fuller bags */
+    uint64_t mails;         /* mails taken so far; not bags, whose number falls with pauses */
     struct gather gather;
     uint32_t turns_to_sample;
     uint64_t sample_us; /* when the turn began; 0: it is not timed */
