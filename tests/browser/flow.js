@@ -139,7 +139,7 @@ export function flow({ browser, url }) {
         await route.fulfill({ json: { ...cluster, replication: { partitions } } });
       });
       await go(page, "nodes");
-      await page.getByTestId("verdict").getByText("This is a single node").waitFor();
+      await page.getByTestId("verdict").getByText(isMock ? "Any one node may fail" : "This is a single node").waitFor();
       await page.locator("tbody tr", { hasText: /1 \/ 3\s*2 \/ 3/ }).waitFor();
       await page.unrouteAll({ behavior: "wait" });
       clean();
