@@ -43,7 +43,7 @@ void group_log_fini(struct group_log *log)
     for (uint32_t i = 0; i < log->n; i++)
         free(log->entries[log->first + i].data);
     free(log->entries);
-    *log = (struct group_log){0};
+    memset(log, 0, sizeof *log);
 }
 
 static void compact(struct group_log *log)

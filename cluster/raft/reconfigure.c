@@ -245,7 +245,7 @@ static uint64_t successor_choose(struct group *g, const struct target *t)
     const struct server *self = group_config_find(&g->config, m->record.id);
     if (m->mode != MULTIRAFT_SERVING || (!is_wanted(t, self) && may_shrink(g, t))) {
         for (uint32_t i = 0; i < t->n; i++) {
-            if (may_lead(g, t->servers[i]))
+            if (t->servers[i] && may_lead(g, t->servers[i]))
                 return t->servers[i]->id;
         }
         /* A node that stops cannot wait for the wanted voters. */

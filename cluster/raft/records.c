@@ -92,8 +92,9 @@ enum err record_restore(struct store_batch *b, struct store_reader *reader, stru
 {
     uint8_t other[KEY_MAX];
     struct bytes value;
-    const enum err e =
-        key.n <= KEY_MAX ? store_get(reader, RECORDS_TABLE, other_key(other, key), &value) : ERR_NOTFOUND;
+    const enum err e = key.n && key.n <= KEY_MAX
+                           ? store_get(reader, RECORDS_TABLE, other_key(other, key), &value)
+                           : ERR_NOTFOUND;
     if (e == OK)
         store_batch_put(b, RECORDS_TABLE, key, value);
     else if (e == ERR_NOTFOUND)

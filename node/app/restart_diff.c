@@ -36,7 +36,7 @@ static const char *listener_value_kept(const struct config_listener *l, const st
     if (to && l->enable != to->enable && is_listener_key(before, ".enable"))
         return before->text;
     const bool leaves = !to || (l->enable && (!to->enable || strcmp(l->bind_text, to->bind_text) != 0));
-    if (config_change_is_live(before, after) && (!leaves || is_stop_or_limit(after)))
+    if (config_change_is_live(before, after) && (!leaves || !after || is_stop_or_limit(after)))
         return NULL;
     if (is_listener_key(before, ".allow_anonymous") && !l->allow_anonymous &&
         (to ? to->allow_anonymous : next->mqtt.allow_anonymous == CONFIG_YES))

@@ -95,7 +95,7 @@ static struct session *conn_stop(struct conn *c)
         pace_end(c);
     if (c->extra)
         list_del(&c->extra->congested_link);
-    if (conn_extra(c)->renewed) {
+    if (c->extra && c->extra->renewed) {
         uidset_fini(c->extra->renewed);
         free(c->extra->renewed);
         c->extra->renewed = NULL;

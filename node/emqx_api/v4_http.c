@@ -118,6 +118,7 @@ static void exchange_advance(struct exchange *x)
     x->is_in_loop = false;
     if (x->running)
         return;
+    CHECK(r->status || r->route);
     if (!r->status)
         r->route->respond(r);
     exchange_end(x);

@@ -19,7 +19,7 @@ static inline bool client_id_has_tenant_prefix(struct bytes id)
 /* Returns the tenant of a full id, as a view of the id. n is 0 if the id belongs to no tenant. */
 static inline struct bytes client_id_tenant(struct bytes id)
 {
-    if (!client_id_has_tenant_prefix(id))
+    if (!id.p || !client_id_has_tenant_prefix(id))
         return bytes_of(NULL, 0);
     const uint8_t *name = id.p + TENANT_ID_PREFIX_BYTES;
     const uint8_t *end = memchr(name, '/', id.n - TENANT_ID_PREFIX_BYTES);

@@ -36,12 +36,13 @@ bool salvage_head_search(const struct lmdb_pages *f, const uint8_t *page, enum s
                          struct lmdb_db_head *out)
 {
     const struct bytes name = bytes_str(lmdb_table_names[t]);
-    const struct lmdb_node node = {sizeof *out, LMDB_NODE_TABLE, (uint16_t)name.n};
+    uint8_t node[sizeof(struct lmdb_node)];
+    memcpy(node, &(struct lmdb_node){sizeof *out, LMDB_NODE_TABLE, (uint16_t)name.n}, sizeof node);
     const size_t n = sizeof node + name.n + sizeof *out;
     for (size_t end = f->page_bytes - n % 2;
          end >= n + sizeof(struct lmdb_page_head) && end - n >= lmdb_page_head(page).upper; end -= 2) {
         const uint8_t *at = page + end - n;
-        if (bits_differing(at, &node, sizeof node) + bits_differing(at + sizeof node, name.p, name.n) <=
+        if (bits_differing(at, node, sizeof node) + bits_differing(at + sizeof node, name.p, name.n) <=
             HEAD_WRONG_BITS_MAX) {
             salvage_head_read(out, at + sizeof node + name.n);
             return true;

@@ -9,6 +9,7 @@
  * client may have made to look like pages. Each page is read a bounded number of times. */
 #include "storage/salvage/salvage_i.h"
 
+#include "proto/base/check.h"
 #include "storage/checksum.h"
 #include "storage/journal_ecc.h"
 #include "storage/lmdb_pages.h"
@@ -98,6 +99,7 @@ struct page_record {
 static struct salvage_place record_place(const struct page_record *r)
 {
     const uint32_t n = r->value.n - CHECKSUM_BYTES;
+    CHECK(r->value.p);
     return (struct salvage_place){r->offset, n, be32_get(r->value.p + n)};
 }
 

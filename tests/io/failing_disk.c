@@ -70,10 +70,10 @@ static bool is_hit(const char *which, enum call call, bool is_dsync)
 /* Sets errno when the call shall fail. */
 static enum verdict judge(int fd, enum call call)
 {
-    char text[64], error[16] = "", which[16] = "all";
-    int saved = errno, slow_ms = 500;
+    char text[64], error[16] = "", which[16] = "all", slow_ms[10] = "500";
+    int saved = errno;
     bool is_on =
-        control_read(text, sizeof(text)) && sscanf(text, "%15s %15s %9d", error, which, &slow_ms) >= 1;
+        control_read(text, sizeof(text)) && sscanf(text, "%15s %15s %9s", error, which, slow_ms) >= 1;
     if (!is_on)
         atomic_store(&is_late, false);
     if (!is_on || !is_below_dir(fd)) {
@@ -86,7 +86,7 @@ static enum verdict judge(int fd, enum call call)
     if (strcmp(which, "late") == 0 && call == CALL_WRITE && is_dsync && !atomic_exchange(&is_late, true))
         verdict = FAIL_LATE;
     if (verdict == FAIL && strcmp(error, "slow") == 0) {
-        for (int ms = 0; ms < slow_ms && control_read(text, sizeof(text)); ms += 100)
+        for (int ms = 0; ms < strtol(slow_ms, NULL, 10) && control_read(text, sizeof(text)); ms += 100)
             usleep(100 * 1000);
         verdict = PASS;
     }

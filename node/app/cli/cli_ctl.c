@@ -246,15 +246,17 @@ static int words_run(const struct config *conf, const char *const *words, size_t
         return status;
     if (is_join(words, n))
         return join_confirm(conf, words) ? cli_join(conf, words[2]) : 1;
-    if (!cli_confirm(conf, words, &n))
+    size_t sent_n = n;
+    if (!cli_confirm(conf, words, &sent_n))
         return 1;
-    const enum err e = command_send(conf, words, n, &status);
+    CHECK(sent_n <= n);
+    const enum err e = command_send(conf, words, sent_n, &status);
     if (e == ERR_CLOSED && strcmp(words[0], "help") == 0)
         return help_offline(conf);
     if (e)
         cli_ctl_fail(conf, e);
     else if (status == 0)
-        pending_print(conf, words, n);
+        pending_print(conf, words, sent_n);
     return e ? 1 : status;
 }
 

@@ -65,7 +65,7 @@ static uint64_t queue_mend(struct salvage *s, struct bytes session, struct store
         const uint32_t n = t.state.low ? stored.n : EMPTY_STATE_BYTES;
         uint8_t *p = memset(store_batch_reserve(b, STORE_STATE, session, n), 0, n);
         p[0] = QUEUE_STATE_VERSION;
-        if (t.state.low)
+        if (record && t.state.low)
             memcpy(p, record, n);
         queue_state_update(p, &(struct queue_state){.low = t.state.low ? t.state.low : t.first,
                                                     .reserved = t.last + 1 + SENDQ_RESERVE_MAX,

@@ -10,6 +10,7 @@
 #include "node/core/session/session.h"
 #include "node/core/session/will.h"
 #include "node/core/shard_i.h"
+#include "proto/base/check.h"
 
 /* ---- rights ---- */
 
@@ -47,6 +48,7 @@ void own_rights_set(struct session *s, const struct own_rights *rights)
     if (s->ident)
         ident_rights_set(s->ident, &s->shard->gate, rights);
     if (s->is_proxy) {
+        CHECK(s->conn);
         edge_on_rights(conn_extra(s->conn)->edge, rights->is_user_deleted);
         return;
     }

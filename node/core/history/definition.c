@@ -38,7 +38,7 @@ const struct history_definition *history_definition_choose(const struct settings
 static bool filters_overlap(struct bytes a, struct bytes b)
 {
     const struct bytes hash = bytes_str("#"), plus = bytes_str("+");
-    if ((a.p[0] == '$') != (b.p[0] == '$'))
+    if (bytes_starts(a, bytes_str("$")) != bytes_starts(b, bytes_str("$")))
         return false;
     for (uint32_t a_at = 0, b_at = 0;;) {
         struct bytes x, y;

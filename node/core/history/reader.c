@@ -281,6 +281,8 @@ bool history_reader_unsubscribe(struct conn *c, struct bytes subscribed)
 
 void history_readers_end(struct conn *c)
 {
-    while (conn_extra(c)->readers)
-        reader_free(c->extra->readers);
+    for (struct history_reader *r = conn_extra(c)->readers, *next; r; r = next) {
+        next = r->next;
+        reader_free(r);
+    }
 }

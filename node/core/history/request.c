@@ -160,20 +160,19 @@ static bool request_may_be_lost(const struct history_request *r)
 static void requests_review(struct shard *sh, uint64_t now_ms)
 {
     struct histories *all = sh->histories;
-    struct list failed;
+    struct list unsent, failed;
+    list_init(&unsent);
     list_init(&failed);
     list_each_safe (l, &all->requests.sent.all) {
         struct history_request *r = container_of(l, struct history_request, end.link);
         if (now_ms >= r->deadline_ms || request_may_be_lost(r))
             request_withdraw(r);
     }
-    list_each_safe (l, &all->requests.unsent) {
+    list_splice(&unsent, &all->requests.unsent);
+    for (struct list *l; (l = list_pop(&unsent));) {
         struct history_request *r = container_of(l, struct history_request, link);
         r->is_paused = false;
-        if (now_ms < r->deadline_ms && !leader_lacks_histories(r))
-            continue;
-        list_del(l);
-        list_push(&failed, l);
+        list_push(now_ms < r->deadline_ms && !leader_lacks_histories(r) ? &all->requests.unsent : &failed, l);
     }
     for (struct list *l; (l = list_pop(&failed));) {
         struct history_request *r = container_of(l, struct history_request, link);

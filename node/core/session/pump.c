@@ -166,5 +166,6 @@ void session_pump(struct session *s)
     else if (s->conn && unlikely(s->conn->awaits_commit))
         s->conn->awaits_commit = !qos0_wait_send(s->conn, UINT64_MAX);
     while (s->conn && unlikely(conn_extra(s->conn)->readers != NULL) && history_readers_feed(s->conn))
-        queue_send(s);
+        if (s->q)
+            queue_send(s);
 }

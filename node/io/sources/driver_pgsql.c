@@ -2,6 +2,7 @@
 #include "node/io/sources/driver.h"
 
 #include "node/outbound/pgsql_client.h"
+#include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
@@ -160,6 +161,7 @@ static enum driver_result execute(const struct connection *c, struct execution *
 static enum driver_result plan(const struct connection *c, const struct execution *of,
                                const char *const *values)
 {
+    CHECK(of->sql);
     const size_t n = strlen(of->sql) + sizeof "EXPLAIN ";
     char *sql = mem_alloc(n), error[CONNECTOR_ERROR_MAX];
     struct rows rows = {0};
