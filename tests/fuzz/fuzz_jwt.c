@@ -3,6 +3,7 @@
 
 #include "node/auth/jwt.h"
 #include "node/rights/acl.h"
+#include "node/rights/acl_padding.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -41,7 +42,10 @@ static void check_rules(const struct jwt *t)
     uint32_t lines = 0;
     for (const char *at = text; a && *at; at++)
         lines += *at == '\n';
-    CHECK(!a || acl_rules(a) == lines);
+    uint32_t written = 0;
+    for (uint32_t i = 0; a && i < acl_rules(a); i++)
+        written += !acl_rule_is_trimmed_copy(a, i);
+    CHECK(written == lines);
     acl_unref(a);
     free(text);
 }
