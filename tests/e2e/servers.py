@@ -403,6 +403,7 @@ class Kafka:
     """The cluster that librdkafka brings for tests: it speaks Kafka's protocol, has a broker, and faults on request. Debian
     has no Kafka."""
     PRODUCE, FETCH, LIST_OFFSETS = 0, 1, 2
+    OFFSET_BEGINNING, PARTITION_EOF = -2, -191
 
     def __init__(self, case):
         try:
@@ -445,19 +446,20 @@ class Kafka:
         """The next requests to produce get these."""
         self.lib.rd_kafka_mock_push_request_errors(self.cluster, ctypes.c_short(self.PRODUCE), ctypes.c_size_t(len(errors)), *errors)
 
-    def messages(self, topic, seconds=2.0, partitions=1):
-        """All there are: (key, value), by partition."""
+    def messages(self, topic, partitions=1):
+        """All there are: (key, value), by partition. It reads until the server has reported the end of each partition."""
         class Message(ctypes.Structure):
             _fields_ = [("err", ctypes.c_int), ("rkt", ctypes.c_void_p), ("partition", ctypes.c_int32), ("payload", ctypes.c_void_p),
                         ("len", ctypes.c_size_t), ("key", ctypes.c_void_p), ("key_len", ctypes.c_size_t)]
 
-        reader = self.made(1, {"bootstrap.servers": self.hosts, "group.id": "reader", "auto.offset.reset": "earliest"})
+        reader = self.made(1, {"bootstrap.servers": self.hosts, "group.id": "reader", "enable.partition.eof": "true"})
         places = ctypes.c_void_p(self.lib.rd_kafka_topic_partition_list_new(partitions))
         for partition in range(partitions):
             self.lib.rd_kafka_topic_partition_list_add(places, topic.encode(), partition)
+            self.lib.rd_kafka_topic_partition_list_set_offset(places, topic.encode(), partition, ctypes.c_int64(self.OFFSET_BEGINNING))
         self.lib.rd_kafka_assign(reader, places)
-        got, last = [], time.monotonic()
-        while time.monotonic() < last + seconds:
+        got, unfinished, deadline = [], set(range(partitions)), time.monotonic() + 60
+        while unfinished and time.monotonic() < deadline:
             address = self.lib.rd_kafka_consumer_poll(reader, 100)
             if not address:
                 continue
@@ -465,10 +467,12 @@ class Kafka:
             if not message.err:
                 got.append((ctypes.string_at(message.key, message.key_len) if message.key else None,
                             ctypes.string_at(message.payload, message.len)))
-                last = time.monotonic()
+            elif message.err == self.PARTITION_EOF:
+                unfinished.discard(message.partition)
             self.lib.rd_kafka_message_destroy(ctypes.c_void_p(address))
         self.lib.rd_kafka_topic_partition_list_destroy(places)
         self.lib.rd_kafka_destroy_flags(reader, 8)
+        assert not unfinished, f"partitions {unfinished} of {topic} have no end after {got}"
         return got
 
     def close(self):

@@ -162,7 +162,7 @@ class Connections(ActionCase):
         for name in ways:
             self.send(sender, name, [name * 100])
             self.shows(node, name, "queuing=0 success=1 failed=0 retried=0")
-        self.assertEqual([value for _, value in server.messages("heat", 1)], [name.encode() * 100 for name in ways])
+        self.assertEqual([value for _, value in server.messages("heat")], [name.encode() * 100 for name in ways])
 
     def test_a_scram_login_that_fails_names_an_old_librdkafka(self) -> None:
         self.kind = "kafka"

@@ -358,4 +358,4 @@ class ToKafka(ActionCase):
             self.shows(node, "out", f"(waits queuing=1 .*uthorization failed|success={2 * refusals - 1} )")
             self.send(sender, "out", [b'{"to": "heat", "v": %d}' % (2 * refusals - 1)])
             self.shows(node, "out", f"queuing=0 success={2 * refusals} failed=0")
-        self.assertEqual([value for _, value in server.messages("heat", 1)], [b"%d" % n for n in range(6)])
+        self.assertEqual([value for _, value in server.messages("heat")], [b"%d" % n for n in range(6)])
