@@ -429,7 +429,7 @@ int main(int argc, char **argv)
     bench.dir = argv[1];
     bench.sessions = argc > 2 ? (uint32_t)strtoul(argv[2], NULL, 10) : 625000;
     const uint32_t filters = argc > 3 ? (uint32_t)strtoul(argv[3], NULL, 10) : 16 * bench.sessions;
-    heap_limit_reserve();
+    heap_limit_reserve(true);
     if (bench.sessions)
         partition_run();
     if (filters) {

@@ -36,12 +36,16 @@ struct heap_info heap_info(void)
 
 /* Unless they are set, glibc raises both thresholds with the largest block that was freed, up to 32 and 64
  * MiB. */
-enum { MMAP_THRESHOLD_BYTES = 2 << 20, TRIM_THRESHOLD_BYTES = 2 * MMAP_THRESHOLD_BYTES };
+enum {
+    MMAP_THRESHOLD_BYTES = 2 << 20,
+    BUSY_TRIM_THRESHOLD_BYTES = 2 * MMAP_THRESHOLD_BYTES,
+    QUIET_TRIM_THRESHOLD_BYTES = 256 << 10,
+};
 
-void heap_limit_reserve(void)
+void heap_limit_reserve(bool is_busy)
 {
     mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES);
-    mallopt(M_TRIM_THRESHOLD, TRIM_THRESHOLD_BYTES);
+    mallopt(M_TRIM_THRESHOLD, is_busy ? BUSY_TRIM_THRESHOLD_BYTES : QUIET_TRIM_THRESHOLD_BYTES);
 }
 
 void heap_trim(void)
@@ -51,7 +55,11 @@ void heap_trim(void)
 
 #else
 
-void heap_limit_reserve(void) {}
+void heap_limit_reserve(bool is_busy)
+{
+    (void)is_busy;
+}
+
 void heap_trim(void) {}
 
 #endif

@@ -4,6 +4,7 @@
 
 /* This process's heap: its size, as the memory allocator reports it, and the return of freed memory. */
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct heap_info {
@@ -14,8 +15,9 @@ struct heap_info {
 /* glibc walks its lists of free blocks, and other threads may wait meanwhile. So metrics do not call this. */
 struct heap_info heap_info(void);
 
-/* Limits the freed memory that glibc keeps at the end of each arena, where heap_trim() does not reach. */
-void heap_limit_reserve(void);
+/* Limits the freed memory that glibc keeps at the end of each arena, where heap_trim() does not reach.
+ * A busy process keeps more, which saves page faults. */
+void heap_limit_reserve(bool is_busy);
 /* Returns the free pages between allocated blocks to the system. A thread that allocates may wait meanwhile.
  */
 void heap_trim(void);

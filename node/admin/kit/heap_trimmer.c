@@ -12,35 +12,47 @@
 enum {
     INTERVAL_S_MIN = 10,
     INTERVAL_S_PER_CPU_MS = 1, /* trimming takes at most a thousandth of a core */
+    BUSY_CPU_MS_PER_S = 300,
 };
 
 struct heap_trimmer {
-    struct event *timer;
+    struct event *timer;     /* every second */
+    uint64_t process_cpu_ms; /* at its last call */
+    uint64_t seconds_to_trim;
+    bool is_busy;
 };
 
-static void schedule(struct heap_trimmer *t, uint64_t last_cpu_ms)
+static void reserve_adjust(struct heap_trimmer *t)
 {
-    const uint64_t seconds = last_cpu_ms * INTERVAL_S_PER_CPU_MS;
-    const struct timeval in = {.tv_sec = seconds > INTERVAL_S_MIN ? (time_t)seconds : INTERVAL_S_MIN};
-    CHECK(event_add(t->timer, &in) == 0);
+    const uint64_t cpu_ms = clock_ms(CLOCK_PROCESS_CPUTIME_ID);
+    const bool is_busy = cpu_ms - t->process_cpu_ms >= BUSY_CPU_MS_PER_S;
+    if (is_busy != t->is_busy)
+        heap_limit_reserve(is_busy);
+    t->is_busy = is_busy;
+    t->process_cpu_ms = cpu_ms;
 }
 
 static void on_timer(evutil_socket_t fd, short what, void *arg)
 {
+    struct heap_trimmer *t = arg;
     (void)fd;
     (void)what;
+    reserve_adjust(t);
+    if (--t->seconds_to_trim)
+        return;
     const uint64_t started_ms = clock_ms(CLOCK_THREAD_CPUTIME_ID);
     heap_trim();
-    schedule(arg, clock_ms(CLOCK_THREAD_CPUTIME_ID) - started_ms);
+    const uint64_t seconds = (clock_ms(CLOCK_THREAD_CPUTIME_ID) - started_ms) * INTERVAL_S_PER_CPU_MS;
+    t->seconds_to_trim = seconds > INTERVAL_S_MIN ? seconds : INTERVAL_S_MIN;
 }
 
 struct heap_trimmer *heap_trimmer_new(struct event_base *base)
 {
     struct heap_trimmer *t = mem_zalloc(sizeof *t);
-    t->timer = evtimer_new(base, on_timer, t);
-    CHECK(t->timer);
-    heap_limit_reserve();
-    schedule(t, 0);
+    t->seconds_to_trim = INTERVAL_S_MIN;
+    t->timer = event_new(base, -1, EV_PERSIST, on_timer, t);
+    CHECK(t->timer && event_add(t->timer, &(struct timeval){.tv_sec = 1}) == 0);
+    heap_limit_reserve(t->is_busy);
     return t;
 }
 
