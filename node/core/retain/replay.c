@@ -67,13 +67,19 @@ static void wait_anew(struct replay *r)
     r->fenced_n = r->aside_n;
 }
 
+static uint64_t sum_of_others(const struct shard *sh, const uint64_t counts[NODE_SHARDS_MAX])
+{
+    uint64_t n = 0;
+    for (uint32_t i = 0; i < sh->node->conf.shards; i++)
+        n += i == sh->number ? 0 : __atomic_load_n(&counts[i], __ATOMIC_ACQUIRE);
+    return n;
+}
+
 /* Returns the number of changes by other shards that the fence counts, or 0 if their live messages are known
  * to have come. In a cluster, the barrier waits for those. */
 static uint64_t changes_in_mail(const struct shard *sh, const struct retained_fence *fence)
 {
-    uint64_t n = 0;
-    for (uint32_t i = 0; !sh->node->conf.is_clustered && i < sh->node->conf.shards; i++)
-        n += i == sh->number ? 0 : fence->given[i];
+    const uint64_t n = sh->node->conf.is_clustered ? 0 : sum_of_others(sh, fence->given);
     return n > sh->retained_mail_seen ? n : 0;
 }
 
@@ -190,7 +196,8 @@ static void on_mail_seen(struct shard *sh, void *arg)
 }
 
 /* Returns true, and has wake() called later, if live messages from before the fence may be in the mailbox.
- * The fence has been passed, so they were posted, and a call to the shard itself comes behind them. */
+ * The live messages of all stored changes were posted, so one call to the shard itself comes behind them, and
+ * serves every replay whose fence has been passed. */
 static bool mail_await(struct shard *sh, struct replay *r)
 {
     if (r->changes_in_mail <= sh->retained_mail_seen)
@@ -198,7 +205,7 @@ static bool mail_await(struct shard *sh, struct replay *r)
     if (list_is_empty(&r->wait_link))
         list_push(&sh->replays, &r->wait_link);
     if (sh->retained_mail_awaited == sh->retained_mail_seen) {
-        sh->retained_mail_awaited = r->changes_in_mail;
+        sh->retained_mail_awaited = sum_of_others(sh, sh->node->retained_done);
         shard_call(sh, sh->number, on_mail_seen, NULL);
     }
     return true;
