@@ -4,7 +4,7 @@
 #include "node/app/cli/cli_confirm.h"
 #include "node/app/cli/ctl_rows.h"
 
-#include <unistd.h>
+#include <stdio.h>
 
 static const char warning[] =
     "Warning: in a cluster, these bridges get a new client id, and miss what the other broker has queued.\n"
@@ -23,7 +23,7 @@ bool cli_bridge_ids_confirm(const struct config *conf)
             fprintf(stderr, "%s  bridges.%s: clientid: %s\n", n++ ? "" : warning, json_str(row, "name"), id);
     }
     ctl_rows_fini(&answer);
-    if (!n || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+    if (!n || !cli_is_at_terminal())
         return true;
     fputs("Go on without it? [y/N] ", stderr);
     return cli_answer_is_yes();

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
-static bool is_at_terminal(void)
+bool cli_is_at_terminal(void)
 {
     return isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
 }
@@ -58,7 +58,7 @@ bool cli_answer_is_yes(void)
 
 bool cli_ask(const char *what)
 {
-    if (!is_at_terminal())
+    if (!cli_is_at_terminal())
         return true;
     fprintf(stderr, "%s Go on? [y/N] ", what);
     if (cli_answer_is_yes())
@@ -77,7 +77,7 @@ static bool cost_confirm(const struct config *conf, const struct command *m, con
         --*n;
         return true;
     }
-    if (*n < needed || strcmp(option, "--dry-run") == 0 || !is_at_terminal() ||
+    if (*n < needed || strcmp(option, "--dry-run") == 0 || !cli_is_at_terminal() ||
         command_asks_for_help(words, (uint32_t)*n))
         return true;
     const char **dry_run = mem_alloc((*n + 1) * sizeof *dry_run);
@@ -112,7 +112,7 @@ static bool drain_confirm(const struct config *conf, const char *const *words, s
 {
     const bool is_sure = strcmp(words[*n - 1], "--yes") == 0;
     *n -= is_sure;
-    if (!is_at_terminal() || strcmp(words[*n - 1], "--stop") == 0 ||
+    if (!cli_is_at_terminal() || strcmp(words[*n - 1], "--stop") == 0 ||
         command_asks_for_help(words, (uint32_t)*n) || !is_last_serving_node(conf))
         return true;
     fputs("Warning: no other node takes clients. No device can connect while this node is drained.\n",
@@ -134,7 +134,8 @@ bool cli_confirm(const struct config *conf, const char *const *words, size_t *n)
         --*n;
         return true;
     }
-    if (!is_at_terminal() || (q->words_max && *n > q->words_max) || command_is_misused(words, (uint32_t)*n))
+    if (!cli_is_at_terminal() || (q->words_max && *n > q->words_max) ||
+        command_is_misused(words, (uint32_t)*n))
         return true;
     count_print(conf, q, words, *n);
     return cli_ask(q->effect);

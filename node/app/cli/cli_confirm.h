@@ -15,6 +15,8 @@ struct config;
 bool cli_confirm(const struct config *conf, const char *const *words, size_t *n);
 /* The question itself: says `what` and asks. True also if there is no terminal. */
 bool cli_ask(const char *what);
+/* Whether a person can see a question and answer it. */
+bool cli_is_at_terminal(void);
 /* Reads the answer to a question from stdin. */
 bool cli_answer_is_yes(void);
 

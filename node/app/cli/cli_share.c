@@ -6,14 +6,14 @@
 #include "node/app/cli/ctl_rows.h"
 
 #include <stdlib.h>
-#include <unistd.h>
+#include <stdio.h>
 
 static bool share_ask(const json_t *keys)
 {
     fputs("\nNodes that join do not get these listeners and bridges of this node's configuration:\n", stderr);
     for (size_t i = 0; i < json_array_size(keys); i++)
         fprintf(stderr, "  %s\n", json_string_value(json_array_get(keys, i)));
-    if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)) {
+    if (!cli_is_at_terminal()) {
         fputs("To make them cluster settings, run: covey cluster init --share\n", stderr);
         return false;
     }
