@@ -65,7 +65,8 @@ static void steps_send(struct mesh *m, const struct peer *target)
         if (m->draining[shard].is_busy)
             continue;
         uint32_t share = 0;
-        if (sharers && m->draining[shard].left) {
+        if (m->draining[shard].left) {
+            CHECK(sharers);
             share = (clients + sharers - 1) / sharers;
             sharers--;
         }

@@ -97,12 +97,13 @@ static void on_rebalance_step(evutil_socket_t fd, short what, void *arg)
     const uint32_t shards = io_workers(r->env->conf.io);
     (void)fd;
     (void)what;
+    CHECK(shards);
     r->credit += r->clients_per_s * REBALANCE_STEP_MS;
     const uint32_t due = r->credit / 1000 < r->left ? r->credit / 1000 : r->left;
     uint32_t done = 0;
     r->credit %= 1000;
     /* A second round makes up for the shards that had fewer clients than their share, or none. */
-    for (uint32_t i = 0; i / 2 < shards && done < due; i++) {
+    for (uint32_t i = 0; i < 2 * shards && done < due; i++) {
         const uint32_t sharers = i < shards ? shards - i : 1;
         done += shard_shed(r, (r->next_shard + i) % shards, (due - done + sharers - 1) / sharers);
     }

@@ -165,7 +165,8 @@ void session_pump(struct session *s)
         s->conn->awaits_commit = 1;
     else if (s->conn && unlikely(s->conn->awaits_commit))
         s->conn->awaits_commit = !qos0_wait_send(s->conn, UINT64_MAX);
-    while (s->conn && unlikely(conn_extra(s->conn)->readers != NULL) && history_readers_feed(s->conn))
-        if (s->q)
-            queue_send(s);
+    while (s->conn && unlikely(conn_extra(s->conn)->readers != NULL) && history_readers_feed(s->conn)) {
+        CHECK(s->q);
+        queue_send(s);
+    }
 }
