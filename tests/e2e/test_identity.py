@@ -118,8 +118,13 @@ class Certificates(IdentityCase):
         node = self.tls_node({"peer_cert_as_username": "cn", "verify": "verify_none"}, start=False)
         done = node.cli("start")
         self.addCleanup(node.cli, "stop")
-        self.assertEqual(done.returncode, 1)
-        self.assertIn("peer_cert_as_username", done.stdout + done.stderr)
+        if isinstance(node, harness.EdgeNode):      # a new member waits for a cluster setting that completes the listener
+            self.assertEqual(done.returncode, 0)
+            harness.until(lambda: "peer_cert_as_username" in node.ask("health"), 30, node.log)
+        else:
+            self.assertEqual(done.returncode, 1)
+            self.assertIn("peer_cert_as_username", done.stdout + done.stderr)
+        self.assertFalse(node.accepts(node.tls_port))
 
 
 class Revoked(IdentityCase):
