@@ -123,6 +123,31 @@ static void the_newest_comes_behind_mail_of_another_shard(void **state)
     check_order_with_old_mail(&keeper5);
 }
 
+static void subscribers_that_wait_for_mail_start_together(void **state)
+{
+    enum { SUBSCRIBERS = 8 };
+    struct broker *b = broker_with_two_shards();
+    struct client s[SUBSCRIBERS], p;
+    (void)state;
+    open_sender(b, &p, &sender5);
+    at_shard(b, 1);
+    for (unsigned i = 0; i < SUBSCRIBERS; i++) {
+        open_sender(b, &s[i], &(struct connect_how){.id = "", .version = V311, .clean = true});
+        client_publish(&p, RETAIN, 0, "other", "v"); /* each subscriber awaits one change more */
+        client_subscribe(&s[i], 1, "t", 0);
+        assert_non_null(s[i].conn.replay);
+    }
+    at_shard(b, 0);
+    broker_commit(b);
+    carry(b);
+    for (unsigned i = 0; i < SUBSCRIBERS; i++) {
+        assert_null(s[i].conn.replay);
+        client_lose(&s[i]);
+    }
+    client_lose(&p);
+    broker_free(b);
+}
+
 /* The connection ends while the commit is awaited: what a session keeps is in its queue. */
 static void what_waits_is_kept(void **state)
 {
@@ -401,6 +426,7 @@ int main(void)
         cmocka_unit_test(few_steps_to_few_matches),
         cmocka_unit_test(one_look_among_many),
         cmocka_unit_test(the_newest_comes_behind_mail_of_another_shard),
+        cmocka_unit_test(subscribers_that_wait_for_mail_start_together),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
