@@ -139,13 +139,35 @@ class TestOneNode(Asked, ReaderCase):
         eve.expect_nothing()
 
     def test_every_history_of_a_topic_must_admit_the_reader(self) -> None:
-        node = self.node({**DEFINED, "histories.closed.topic": "t/a/#", "histories.closed.readers": ["ann"], "histories.inner.topic": "t/a/x"})
-        publisher = self.publisher(node)
-        for topic in ("t/a", "t/a/x", "t/b"):
-            publisher.publish(topic, topic.encode(), 1)
-        ann, bob, nameless = (self.reader(node, username=name) for name in ("ann", "bob", None))
-        self.assertEqual((payloads(ann, 3), payloads(bob, 1), payloads(nameless, 1)), ([b"t/a", b"t/a/x", b"t/b"], [b"t/b"], [b"t/b"]))
-        self.refused(bob, "$history/all/t/a/x", 0x87, "not among the readers")
+        node = self.node({**DEFINED, "histories.h.readers": ["ann"], "histories.inner.topic": "t/a"})
+        self.publisher(node).publish("t/a", b"secret", 1)
+        self.assertEqual(payloads(self.reader(node, "$history/all/t/a", "ann"), 1), [b"secret"])
+        for name in ("bob", None):
+            self.refused(self.connected(node, connect={"username": name}), "$history/all/t/a", 0x87, "not among the readers")
+
+    def test_a_wider_history_has_no_further_readers(self) -> None:
+        """Else it would serve the topics of the narrower one when that loses its definition."""
+        node = self.node()
+        for words, is_allowed in (("create h t/#", True), ("create pay t/pay/# --readers ann", False), ("create pay +/pay --readers ann", False),
+                                  ("set h --readers ann,bob", True), ("create pay t/pay/# --readers ann", False),
+                                  ("set h --readers ann", True), ("create pay t/pay/# --readers ann", True),
+                                  ("set h --any-reader", False), ("set pay --readers bob", False), ("create all #", False), ("create u u/#", True)):
+            self.assertIn("ok\n" if is_allowed else "needs the same readers or fewer", node.ask("history", *words.split()), words)
+        bob = self.connected(node, connect={"username": "bob"})
+        for words in ("config unset histories.pay", "history delete pay"):
+            self.ok(node, "ctl", *words.split())
+            self.refused(bob, "$history/all/t/pay/#", 0x87, "not among the readers")
+
+    def test_nobody_reads_while_a_definition_is_left_out(self) -> None:
+        node = self.node()
+        self.ok(node, "ctl", "history", "create", "pay", "t/pay/#", "--readers", "ann")
+        node.stop()
+        node.configure({**node.settings, **DEFINED})
+        self.publisher(node.start()).publish("t/pay/1", b"secret", 1)
+        self.refused(self.connected(node, connect={"username": "bob"}), ALL, 0x87, "not among the readers")
+        until(lambda: "needs the same readers or fewer" in node.ask("alarms", "list"), 30, node.log)
+        self.ok(node, "ctl", "config", "unset", "histories.pay")
+        self.assertEqual(payloads(self.reader(node, username="bob"), 1), [b"secret"])
 
     def test_a_node_stops_while_scans_wait(self) -> None:
         """Each live reader makes the history's thread read all new messages."""

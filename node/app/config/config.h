@@ -416,7 +416,7 @@ struct config {
     uint32_t groups_n;
 
     const char *histories; /* JSON, checked */
-    const struct history_definition *history_definitions;
+    struct history_definition *history_definitions;
     uint32_t histories_n;
 
     const char *user_sources;                   /* JSON, checked, see node/io/sources/source_conf.h */

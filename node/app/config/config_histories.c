@@ -65,6 +65,24 @@ static void last_topic_check(const struct history_definition *all, uint32_t n, s
                               all[n - 1].name);
 }
 
+/* The messages in `d` outlive the definition of `other`, so that alone must not guard them. */
+static void exposure_check(const struct history_definition *d, const struct history_definition *other,
+                           struct schema_report *report)
+{
+    if (history_definition_exposes(d, other))
+        schema_report_add(report, SCHEMA_FATAL, "readers",
+                          "the history %s records topics of %s too, so it needs the same readers or fewer",
+                          d->name, other->name);
+}
+
+static void last_readers_check(const struct history_definition *all, uint32_t n, struct schema_report *report)
+{
+    for (uint32_t i = 0; i + 1 < n; i++) {
+        exposure_check(&all[i], &all[n - 1], report);
+        exposure_check(&all[n - 1], &all[i], report);
+    }
+}
+
 static struct history_definition definition_read(struct config_arena *arena, const char *name,
                                                  const json_t *record, struct schema_report *report)
 {
@@ -114,7 +132,17 @@ void config_histories_read(struct config *conf, struct schema_report *report)
             continue;
         definitions[conf->histories_n++] = definition_read(conf->arena, name, record, report);
         last_topic_check(definitions, conf->histories_n, report);
+        last_readers_check(definitions, conf->histories_n, report);
     }
     report->prefix[prefix_n] = 0;
     json_decref(all);
+}
+
+void config_histories_close(struct config *conf)
+{
+    static const char *const nobody[1];
+    for (uint32_t i = 0; i < conf->histories_n; i++) {
+        conf->history_definitions[i].readers = nobody;
+        conf->history_definitions[i].readers_n = 0;
+    }
 }

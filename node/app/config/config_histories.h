@@ -10,5 +10,7 @@
 struct schema config_history_schema(void);
 /* Reports the problems of conf->histories, and makes conf->history_definitions of its valid records. */
 void config_histories_read(struct config *conf, struct schema_report *report);
+/* Lets no MQTT client read any history. Recording goes on. */
+void config_histories_close(struct config *conf);
 
 #endif

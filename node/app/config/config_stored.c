@@ -4,6 +4,7 @@
 #include "node/admin/secrets/secret_binding.h"
 #include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_file.h"
+#include "node/app/config/config_histories.h"
 #include "node/app/config/config_section.h"
 #include "node/users/switch_file.h"
 #include "proto/base/mem.h"
@@ -231,6 +232,8 @@ static void access_close(struct config *conf, const char *path)
     }
     if (denies)
         conf->authorization.denies_all = true;
+    if (key_begins(path, "histories.")) /* its readers may have restricted another history */
+        config_histories_close(conf);
 }
 
 struct config *config_stored_salvage(const struct config_source *source, const json_t *values,

@@ -68,6 +68,17 @@ bool history_definition_has_reader(const struct history_definition *d, const cha
     return !d->readers;
 }
 
+bool history_definition_exposes(const struct history_definition *d, const struct history_definition *other)
+{
+    const struct bytes topic = bytes_str(d->topic), other_topic = bytes_str(other->topic);
+    if (!other->readers || !filters_overlap(topic, other_topic) || topic_filter_covers(other_topic, topic))
+        return false;
+    for (uint32_t i = 0; i < d->readers_n; i++)
+        if (!history_definition_has_reader(other, d->readers[i]))
+            return true;
+    return !d->readers;
+}
+
 bool history_definitions_exclude(const struct settings *set, struct bytes filter, const char *username)
 {
     for (uint32_t i = 0; i < set->histories_n; i++) {
