@@ -2,6 +2,7 @@
 #include "node/admin/settings/setting_import.h"
 
 #include "node/admin/kit/json.h"
+#include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_table.h"
 #include "proto/base/mem.h"
 
@@ -47,17 +48,26 @@ static void settings_take(struct import_trial *t, const char *const *keys, size_
     json_decref(states);
 }
 
+/* Older limits would delete recorded messages, and older readers would get the newer ones. */
+static bool changes_history(const json_t *here, const json_t *imported, const char *key)
+{
+    return setting_section_kind(key) == SECTION_HISTORY && json_object_get(here, key) &&
+           !json_equal(json_object_get(here, key), json_object_get(imported, key));
+}
+
 /* A setting may depend on a later one, so those that fail are tried again while others are taken. */
 void setting_import_judge(struct setting_import *i, const struct admin_env *env)
 {
     struct import_trial t = {&env->conf, i, setting_states(env->stored_settings)};
     const char **keys = mem_alloc((json_object_size(i->states) + 1) * sizeof *keys), *key;
-    json_t *values = setting_values_of(i->states), *state;
+    json_t *values = setting_values_of(i->states), *here = setting_values_of(t.taken), *state;
     size_t n = 0;
     i->left_out = json_object();
     json_object_foreach (i->states, key, state) {
         if (json_is_null(json_object_get(values, key)))
             json_put(i->left_out, key, json_of_str("the file lacks a secret of it"));
+        else if (changes_history(here, values, key))
+            json_put(i->left_out, key, json_of_str("an import does not change an existing history"));
         else
             keys[n++] = key;
     }
@@ -70,6 +80,7 @@ void setting_import_judge(struct setting_import *i, const struct admin_env *env)
                 keys[n++] = keys[k];
     }
     json_decref(values);
+    json_decref(here);
     json_decref(t.taken);
     free(keys);
 }
