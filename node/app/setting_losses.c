@@ -7,6 +7,7 @@
 #include "node/core/history/definition.h"
 #include "node/io/io.h"
 #include "proto/base/check.h"
+#include "proto/topic/topic.h"
 
 #include <unistd.h>
 
@@ -214,10 +215,22 @@ static json_t *groups_expiring(const struct config *now, const struct config *ne
     return names;
 }
 
+static bool is_within_restricted_history(const struct config *conf, const char *filter)
+{
+    for (uint32_t i = 0; i < conf->histories_n; i++) {
+        const struct history_definition *d = &conf->history_definitions[i];
+        if (d->readers && topic_filter_covers(bytes_str(d->topic), bytes_str(filter)))
+            return true;
+    }
+    return false;
+}
+
+/* "open" are the histories without readers that had some, may have had some, or stay open while a wider one
+ * gets some. */
 static json_t *histories_changed(const struct config *now, const struct config *next)
 {
     const struct settings before = {.histories = now->history_definitions, .histories_n = now->histories_n};
-    json_t *limits = json_object(), *hidden = json_object();
+    json_t *limits = json_object(), *hidden = json_object(), *open = json_object();
     for (uint32_t i = 0; i < next->histories_n; i++) {
         const struct history_definition *d = &next->history_definitions[i];
         const struct history_definition *old = history_definition_find(&before, bytes_str(d->name));
@@ -225,11 +238,15 @@ static json_t *histories_changed(const struct config *now, const struct config *
             json_put(limits, d->name,
                      json_pack("{so so}", "age_ms", json_of_u64(d->age_ms_max), "bytes",
                                json_of_u64(d->bytes_max)));
+        const bool is_passed_over =
+            is_within_restricted_history(next, d->topic) && !is_within_restricted_history(now, d->topic);
+        if (!d->readers && (!old || old->readers || is_passed_over))
+            json_put(open, d->name, json_true());
         for (uint32_t k = 0; !old && k < before.histories_n; k++)
             if (history_definition_hides(d, &before.histories[k]))
                 json_put(hidden, before.histories[k].name, json_true());
     }
-    return json_pack("{so so}", "limits", limits, "hidden", hidden);
+    return json_pack("{so so so}", "limits", limits, "hidden", hidden, "open", open);
 }
 
 static json_t *losses_between(const struct config *now, const struct config *next)

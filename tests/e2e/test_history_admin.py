@@ -131,6 +131,29 @@ class OneNode(HistoryCase):
         for words in ("set plant --max-age 2w", "create a #", "create b u/+", "create z +/x", "set plant --max-age 1d --yes"):
             self.assertEqual(at_terminal(node, f"history {words}"), (0, "ok\n"), words)
 
+    def test_a_history_that_is_left_open_is_a_cost(self) -> None:
+        node, cost = self.node(), "Cost: messages of the history plant that every user may read whom the ACL allows: 3"
+        self.recording(node, 3)
+        self.assertIn(cost, node.ask("history", "create", "all", "#", "--readers", "ann", "--dry-run"))
+        self.done(node, "history", "set", "plant", "--readers", "ann")
+        self.assertIn(cost, node.ask("config", "set", "histories.plant", '{"topic":"t/#"}', "--dry-run"))
+        self.done(node, "config", "unset", "histories.plant")
+        self.assertIn(cost, node.ask("history", "create", "plant", "t/#", "--dry-run"))
+        self.assertNotIn("Cost", node.ask("history", "create", "plant", "t/#", "--readers", "ann", "--dry-run"))
+
+    def test_an_import_keeps_limits_and_readers(self) -> None:
+        node = self.node()
+        self.recording(node, 0, "--max-age", "2s")
+        self.ok(node, "ctl", "export", self.path)
+        self.assertNotIn("Left out", self.ok(node, "ctl", "import", self.path))
+        self.done(node, "history", "set", "plant", "--max-age", "1h", "--readers", "ann")
+        self.assertIn("does not change an existing history", self.ok(node, "ctl", "import", self.path))
+        self.ok(node, "ctl", "reload")
+        self.assertEqual([shown(node)[key] for key in ("max_age", "readers")], [3600, ["ann"]])
+        self.done(node, "history", "delete", "plant")
+        self.ok(node, "ctl", "import", self.path)
+        until(lambda: shown(node).get("max_age") == 2, 30, node.log)
+
     def test_messages_are_read_by_filter_time_and_position(self) -> None:
         node = self.api_node()
         rows = self.recording(node, 250)

@@ -138,15 +138,14 @@ class TestOneNode(Asked, ReaderCase):
         self.assertEqual((payloads(ann, 1), payloads(bob, 2)), ([b"t/a"], [b"t/b", b"t/a"]))
         eve.expect_nothing()
 
-    def test_every_history_of_a_topic_must_admit_the_reader(self) -> None:
-        node = self.node({**DEFINED, "histories.h.readers": ["ann"], "histories.inner.topic": "t/a"})
+    def test_a_narrower_history_may_have_more_readers(self) -> None:
+        node = self.node({**DEFINED, "histories.h.readers": ["ann"], "histories.inner.topic": "t/a", "histories.inner.readers": ["ann", "bob"]})
         self.publisher(node).publish("t/a", b"secret", 1)
-        self.assertEqual(payloads(self.reader(node, "$history/all/t/a", "ann"), 1), [b"secret"])
-        for name in ("bob", None):
-            self.refused(self.connected(node, connect={"username": name}), "$history/all/t/a", 0x87, "not among the readers")
+        self.assertEqual(payloads(self.reader(node, "$history/all/t/a", "bob"), 1), [b"secret"])
+        for name, subscribed in (("bob", ALL), ("eve", "$history/all/t/a"), (None, "$history/all/t/a")):
+            self.refused(self.connected(node, connect={"username": name}), subscribed, 0x87, "not among the readers")
 
     def test_a_wider_history_has_no_further_readers(self) -> None:
-        """Else it would serve the topics of the narrower one when that loses its definition."""
         node = self.node()
         for words, is_allowed in (("create h t/#", True), ("create pay t/pay/# --readers ann", False), ("create pay +/pay --readers ann", False),
                                   ("set h --readers ann,bob", True), ("create pay t/pay/# --readers ann", False),
@@ -161,9 +160,9 @@ class TestOneNode(Asked, ReaderCase):
     def test_nobody_reads_while_a_definition_is_left_out(self) -> None:
         node = self.node()
         self.ok(node, "ctl", "history", "create", "pay", "t/pay/#", "--readers", "ann")
-        node.stop()
         node.configure({**node.settings, **DEFINED})
-        self.publisher(node.start()).publish("t/pay/1", b"secret", 1)
+        self.assertIn("histories.pay is left out", self.ok(node, "ctl", "reload"))
+        self.publisher(node).publish("t/pay/1", b"secret", 1)
         self.refused(self.connected(node, connect={"username": "bob"}), ALL, 0x87, "not among the readers")
         until(lambda: "needs the same readers or fewer" in node.ask("alarms", "list"), 30, node.log)
         self.ok(node, "ctl", "config", "unset", "histories.pay")

@@ -17,12 +17,13 @@
 
 const char *cost_kind_name(enum cost_kind kind)
 {
-    static const char *const names[COST_KINDS] = {
-        "listener_closed",         "clients_disconnected",   "clients_refused",
-        "bridge_messages",         "group_messages",         "clients_limited",
-        "bridge_messages_deleted", "group_messages_deleted", "bridge_session_deleted",
-        "sessions_left_behind",    "tenants_ended",          "history_messages_deleted",
-        "history_hidden"};
+    static const char *const names[COST_KINDS] = {"listener_closed",         "clients_disconnected",
+                                                  "clients_refused",         "bridge_messages",
+                                                  "group_messages",          "clients_limited",
+                                                  "bridge_messages_deleted", "group_messages_deleted",
+                                                  "bridge_session_deleted",  "sessions_left_behind",
+                                                  "tenants_ended",           "history_messages_deleted",
+                                                  "history_hidden",          "history_open"};
     return names[kind];
 }
 
@@ -255,6 +256,8 @@ static void on_history_counted(void *arg, const struct history_info *h)
         cost_add(census->counts, COST_HISTORY_MESSAGES_DELETED, h->name, h->messages);
     if (losses_name(census, "hidden", h->name))
         cost_add(census->counts, COST_HISTORY_HIDDEN, h->name, h->messages);
+    if (losses_name(census, "open", h->name))
+        cost_add(census->counts, COST_HISTORY_OPEN, h->name, h->messages);
     if (h->topic.n)
         json_object_setn_new(json_object_get(census->counts, "history_topics"), name, h->name.n,
                              json_of_bytes(h->topic));

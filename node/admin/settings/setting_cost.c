@@ -148,6 +148,9 @@ static json_t *cost_text(enum cost_kind kind, const char *name, long long n)
     case COST_HISTORY_HIDDEN:
         return json_sprintf(
             "readers within the new filter no longer get the past of the history %s, even by position", name);
+    case COST_HISTORY_OPEN:
+        return json_sprintf("messages of the history %s that every user may read whom the ACL allows: %lld",
+                            name, n);
     case COST_GROUP_MESSAGES:
     case COST_KINDS:
         break;

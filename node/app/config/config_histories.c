@@ -65,7 +65,7 @@ static void last_topic_check(const struct history_definition *all, uint32_t n, s
                               all[n - 1].name);
 }
 
-/* The messages in `d` outlive the definition of `other`, so that alone must not guard them. */
+/* Each history keeps its own copies of the messages, and only its own readers guard them. */
 static void exposure_check(const struct history_definition *d, const struct history_definition *other,
                            struct schema_report *report)
 {

@@ -232,7 +232,7 @@ static void access_close(struct config *conf, const char *path)
     }
     if (denies)
         conf->authorization.denies_all = true;
-    if (key_begins(path, "histories.")) /* its readers may have restricted another history */
+    if (key_begins(path, "histories.")) /* another history may expose its topics */
         config_histories_close(conf);
 }
 

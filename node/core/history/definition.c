@@ -78,14 +78,3 @@ bool history_definition_exposes(const struct history_definition *d, const struct
             return true;
     return !d->readers;
 }
-
-bool history_definitions_exclude(const struct settings *set, struct bytes filter, const char *username)
-{
-    for (uint32_t i = 0; i < set->histories_n; i++) {
-        const struct history_definition *d = &set->histories[i];
-        if (d->readers && topic_filter_covers(bytes_str(d->topic), filter) &&
-            !history_definition_has_reader(d, username))
-            return true;
-    }
-    return false;
-}

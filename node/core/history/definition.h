@@ -30,7 +30,5 @@ bool history_definition_hides(const struct history_definition *added, const stru
 bool history_definition_has_reader(const struct history_definition *d, const char *username);
 /* Whether `d` records topics of `other` besides further ones, and admits a user whom `other` excludes. */
 bool history_definition_exposes(const struct history_definition *d, const struct history_definition *other);
-/* Whether a history that covers this topic or filter excludes the user. Then no history may serve it. */
-bool history_definitions_exclude(const struct settings *set, struct bytes filter, const char *username);
 
 #endif

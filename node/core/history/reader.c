@@ -12,7 +12,7 @@
 
 enum { SUBACK_WAIT_MS = 5000, READ_TIMEOUT_MS = 60000, READ_RETRY_MS = 500 };
 
-static const char not_a_reader[] = "The user is not among the readers of a history that records these topics";
+static const char not_a_reader[] = "The user is not among the readers of the history";
 
 /* ---- pages ---- */
 
@@ -98,10 +98,7 @@ const char *history_reader_denial(const struct history_reader *r)
     const struct history_definition *d = history_definition_find(set, r->name);
     if (!d)
         return "The history is no longer defined";
-    return history_definition_has_reader(d, username) &&
-                   !history_definitions_exclude(set, r->query.filter, username)
-               ? NULL
-               : not_a_reader;
+    return history_definition_has_reader(d, username) ? NULL : not_a_reader;
 }
 
 static void reader_ask(struct history_reader *r)
@@ -250,7 +247,7 @@ enum reason history_reader_begin(struct conn *c, struct bytes subscribed, const 
     const struct history_definition *d = history_definition_choose(c->shard->settings, f.filter);
     if (!d)
         return reader_refuse(b, RC_TOPIC_FILTER_INVALID, "No history covers this filter");
-    if (history_definitions_exclude(c->shard->settings, f.filter, c->session->username))
+    if (!history_definition_has_reader(d, c->session->username))
         return reader_refuse(b, RC_NOT_AUTHORIZED, not_a_reader);
     struct history_reader *r = reader_find(c, subscribed);
     r = r ? r : reader_new(c, bytes_str(d->name), subscribed, f.filter, b);

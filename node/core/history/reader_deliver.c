@@ -71,8 +71,7 @@ static bool reader_feed(struct history_reader *r)
     struct session *s = r->conn->session;
     struct history_message m;
     for (struct cursor rest = r->unread; history_message_take(&rest, &m); r->unread = rest) {
-        if (!gate_lets_reach_granted(s->shard, s, m.m.topic, r->is_granted) ||
-            history_definitions_exclude(s->shard->settings, m.m.topic, s->username))
+        if (!gate_lets_reach_granted(s->shard, s, m.m.topic, r->is_granted))
             continue;
         if (!message_queue(r, &m))
             return false; /* until the next tick */
