@@ -24,12 +24,15 @@ enum store_table salvage_table_of_head(struct bytes key, struct bytes value)
     return STORE_TABLES;
 }
 
-/* The root of an empty table has all bits set, and that of another one only a few. */
+/* The root of an empty table has all bits set, and that of another one only a few. But a lost sector may read
+ * as ones, and three counts hardly leave 0 by chance. */
 void salvage_head_read(struct lmdb_db_head *out, const uint8_t *stored)
 {
     static const struct lmdb_db_head empty = {.root = SIZE_MAX};
-    const bool is_empty = bits_differing(stored, &empty, sizeof empty) <= 4 * HEAD_WRONG_BITS_MAX;
-    memcpy(out, is_empty ? (const void *)&empty : stored, sizeof *out);
+    memcpy(out, stored, sizeof *out);
+    const bool counts_records = out->depth && out->leaf_pages && out->entries;
+    if (!counts_records && bits_differing(out, &empty, sizeof empty) <= 4 * HEAD_WRONG_BITS_MAX)
+        *out = empty;
 }
 
 bool salvage_head_search(const struct lmdb_pages *f, const uint8_t *page, enum store_table t,

@@ -349,7 +349,8 @@ static void table_count_check(struct page_search *p, enum store_table t)
     struct salvage *s = p->salvage;
     const struct tree_walk *w = &p->tables[t];
     const uint64_t entries = p->heads->dbs[t].entries;
-    const bool is_counted = p->heads->known >> t & 1 && !w->is_doubtful && w->found <= entries &&
+    const bool is_torn = !entries && p->heads->dbs[t].root != SIZE_MAX; /* an empty table has no root */
+    const bool is_counted = p->heads->known >> t & 1 && !w->is_doubtful && !is_torn && w->found <= entries &&
                             entries / p->file.page_bytes <= p->heads->dbs[t].leaf_pages;
     if (t == STORE_JOURNAL)
         s->is_journal_counted = is_counted;

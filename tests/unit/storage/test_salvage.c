@@ -222,6 +222,25 @@ static void test_wrong_bits_in_the_heads_of_all_tables_cost_nothing(void **state
     assert_int_equal(o.losses.tables[STORE_PIECES].gaps_n, 0);
 }
 
+/* A lost sector may begin or end anywhere in a head, and reads as zeros or ones. */
+static void test_a_table_with_a_torn_head_does_not_pass_for_empty(void **state)
+{
+    static const char *const names[] = {"queue", "journal"};
+    struct damaged_store *d = *state;
+    for (size_t t = 0; t < array_len(names); t++) {
+        struct lmdb_db_head db;
+        uint8_t *head = d->image.p + head_find(d, names[t], &db);
+        for (size_t cut = 0; cut < sizeof db; cut++)
+            for (int way = 0; way < 4; way++) {
+                const bool is_front = way % 2;
+                memset(is_front ? head : head + cut, way / 2 * 0xff, is_front ? cut : sizeof db - cut);
+                image_check(d, d->image.n);
+                exact_check(d);
+                memcpy(head, &db, sizeof db);
+            }
+    }
+}
+
 static void test_a_wrong_bit_in_the_layout_of_a_branch_leaves_no_gap(void **state)
 {
     struct damaged_store *d = *state;
@@ -476,6 +495,8 @@ int main(void)
         TEST(test_a_whole_store_has_no_damage, with_journal_file),
         TEST(test_a_wrong_bit_on_the_way_to_the_file_of_the_journal_costs_nothing, with_journal_file),
         TEST(test_wrong_bits_in_the_heads_of_all_tables_cost_nothing, with_journal_file),
+        TEST(test_a_table_with_a_torn_head_does_not_pass_for_empty, with_journal),
+        TEST(test_a_table_with_a_torn_head_does_not_pass_for_empty, with_journal_file),
         TEST(test_a_wrong_bit_in_the_layout_of_a_branch_leaves_no_gap, without_journal),
         TEST(test_the_file_of_the_journal_is_read_without_its_anchor, with_journal_file),
         TEST(test_a_lost_block_of_the_journal_costs_the_keys_that_it_changed_last, with_journal_file),
