@@ -29,7 +29,7 @@ struct tree_walk {
     bool is_in_gap;    /* something was unreadable since the last record */
     bool has_gap;      /* ever */
     bool is_unordered; /* the place of a loss cannot be told */
-    bool is_doubtful;  /* the tree and the free list claim the same page, so a right count proves nothing */
+    bool is_doubtful;  /* it may have records of a free page, so a right count proves nothing */
     uint64_t found, leaves;
     struct bytes last;
     struct bytes gap_key; /* the last key of the open gap; empty: not all of its keys are known */
@@ -43,7 +43,9 @@ struct page_search {
     size_t bits_bytes;
     size_t pgno_mask;  /* no page of the store has a number with a higher bit, so such a bit is wrong */
     size_t free_txnid; /* the last key of the free list */
+    size_t last_pgno;
     bool has_free_list;
+    bool is_free_list_doubtful; /* it names a page twice, or one that is used or does not exist */
     struct table_heads *heads;
     struct tree_walk tables[STORE_TABLES];
     struct buffer room;
@@ -178,8 +180,12 @@ static bool free_record_take(struct page_search *p, const struct page_record *r)
     struct bytes pgnos;
     if (!lmdb_free_record_read(r->key, r->value, &p->free_txnid, &pgnos))
         return false;
-    for (uint32_t at = 0; at < pgnos.n; at += sizeof(size_t))
-        bits_set(p, p->free, lmdb_size_at(pgnos.p + at), 1);
+    for (uint32_t at = 0; at < pgnos.n; at += sizeof(size_t)) {
+        const size_t pgno = lmdb_size_at(pgnos.p + at);
+        p->is_free_list_doubtful |=
+            pgno < LMDB_METAS || pgno > p->last_pgno || (pgno < p->file.count && bit_has(p->free, pgno));
+        bits_set(p, p->free, pgno, 1);
+    }
     return true;
 }
 
@@ -255,7 +261,7 @@ static void page_walk(struct page_search *p, struct tree_walk *w, size_t pgno, u
         w->is_unordered = true;
     } else if (!w->is_older && bit_has(p->free, pgno)) {
         gap_open(w);
-        w->is_doubtful = true;
+        w->is_doubtful = p->is_free_list_doubtful = true;
     } else {
         bits_set(p, p->seen, pgno, 1);
         if (!w->is_older && lmdb_page_head(page).flags != LMDB_PAGE_LEAF)
@@ -323,15 +329,18 @@ static void orphan_take(struct page_search *p, const uint8_t *page, size_t pgno)
         for (enum store_table t = 0; t < STORE_TABLES && !is_taken; t++) {
             is_taken = gap_fill(p, t, &r);
             p->tables[t].found += is_taken;
+            p->tables[t].is_doubtful |= is_taken && p->is_free_list_doubtful; /* the page may be free */
         }
     }
 }
 
-static void orphans_take(struct page_search *p, size_t last_pgno)
+static void orphans_take(struct page_search *p)
 {
     uint8_t *page = mem_alloc(p->file.page_bytes);
+    for (size_t i = 0; i < p->bits_bytes; i++)
+        p->is_free_list_doubtful |= (p->used[i] & p->free[i]) != 0;
     memset(p->seen, 0, p->bits_bytes);
-    for (size_t pgno = LMDB_METAS; pgno <= last_pgno && pgno < p->file.count; pgno++) {
+    for (size_t pgno = LMDB_METAS; pgno <= p->last_pgno && pgno < p->file.count; pgno++) {
         if (bit_has(p->used, pgno) || bit_has(p->free, pgno) || !lmdb_page_read(&p->file, pgno, page))
             continue;
         const struct lmdb_page_head head = lmdb_page_head(page);
@@ -369,6 +378,7 @@ static void table_count_check(struct page_search *p, enum store_table t)
 static void last_commit_read(struct page_search *p, const struct lmdb_meta *m)
 {
     struct table_heads heads = {0};
+    p->last_pgno = m->last_pgno;
     p->has_free_list =
         tree_walk(p, &(struct tree_walk){.kind = WALK_FREE_LIST}, &m->dbs[0]) && p->free_txnid == m->txnid;
     if (!p->has_free_list)
@@ -377,7 +387,7 @@ static void last_commit_read(struct page_search *p, const struct lmdb_meta *m)
     for (enum store_table t = 0; t < STORE_TABLES; t++)
         table_walk(p, t);
     if (p->has_free_list && p->salvage->losses.is_damaged && !p->salvage->is_exact)
-        orphans_take(p, m->last_pgno);
+        orphans_take(p);
     for (enum store_table t = 0; t < STORE_TABLES; t++)
         table_count_check(p, t);
 }

@@ -308,6 +308,23 @@ static void test_the_records_below_a_lost_page_are_found(void **state)
     store_replace(d, d->image.n);
 }
 
+/* A free page that the list no longer names looks like an orphan, and has outdated records. */
+static void test_a_wrong_free_list_hides_no_loss(void **state)
+{
+    struct damaged_store *d = *state;
+    uint8_t *list = d->image.p + meta_of(d, true)->meta.dbs[0].root * PAGE, value[9000];
+    const unsigned key = 261; /* the last commit has changed it */
+    const struct bytes text = version_value(value, key, d->versions[key]);
+    for (uint8_t *at = d->image.p; (at = memmem(at, (size_t)(d->image.p + d->image.n - at), text.p, text.n));)
+        *at ^= 1;
+    for (size_t at = lmdb_page_head(list).upper; at < PAGE; at += sizeof(size_t))
+        for (unsigned bit = 0; bit < 10; bit++) {
+            list[at + bit / 8] ^= (uint8_t)(1u << bit % 8);
+            assert_true(image_check(d, d->image.n).lost >= array_len(tables));
+            list[at + bit / 8] ^= (uint8_t)(1u << bit % 8);
+        }
+}
+
 /* LMDB reads 152 bytes of a meta page. */
 static void test_a_wrong_bit_in_the_older_meta_page_prevents_no_start(void **state)
 {
@@ -503,6 +520,7 @@ int main(void)
         TEST(test_random_damage, with_journal_file),
         TEST(test_a_missing_commit_is_reported, with_journal),
         TEST(test_the_records_below_a_lost_page_are_found, without_journal),
+        TEST(test_a_wrong_free_list_hides_no_loss, without_journal),
         TEST(test_a_wrong_bit_in_the_older_meta_page_prevents_no_start, without_journal),
         TEST(test_a_damaged_newer_meta_page_is_not_taken_for_the_older, without_journal),
         TEST(test_a_checkpoint_counts_and_is_not_applied_to_the_new_store, without_journal),
