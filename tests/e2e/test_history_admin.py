@@ -147,12 +147,14 @@ class OneNode(HistoryCase):
         self.ok(node, "ctl", "export", self.path)
         self.assertNotIn("Left out", self.ok(node, "ctl", "import", self.path))
         self.done(node, "history", "set", "plant", "--max-age", "1h", "--readers", "ann")
-        self.assertIn("does not change an existing history", self.ok(node, "ctl", "import", self.path))
+        self.assertIn("differs from the last definition", self.ok(node, "ctl", "import", self.path))
         self.ok(node, "ctl", "reload")
         self.assertEqual([shown(node)[key] for key in ("max_age", "readers")], [3600, ["ann"]])
-        self.done(node, "history", "delete", "plant")
-        self.ok(node, "ctl", "import", self.path)
-        until(lambda: shown(node).get("max_age") == 2, 30, node.log)
+        self.ok(node, "ctl", "export", self.path + "2")
+        self.done(node, "config", "unset", "histories.plant")
+        self.assertIn("differs from the last definition", self.ok(node, "ctl", "import", self.path))
+        self.ok(node, "ctl", "import", self.path + "2")
+        until(lambda: shown(node).get("readers") == ["ann"], 30, node.log)
 
     def test_messages_are_read_by_filter_time_and_position(self) -> None:
         node = self.api_node()

@@ -48,11 +48,17 @@ static void settings_take(struct import_trial *t, const char *const *keys, size_
     json_decref(states);
 }
 
-/* Older limits would delete recorded messages, and older readers would get the newer ones. */
-static bool changes_history(const json_t *here, const json_t *imported, const char *key)
+/* Older limits would delete recorded messages, and older readers would get the newer ones. A history
+ * outlives its definition, so one that was unset counts too. */
+static bool changes_history(const struct setting_table *t, const char *key, const json_t *imported)
 {
-    return setting_section_kind(key) == SECTION_HISTORY && json_object_get(here, key) &&
-           !json_equal(json_object_get(here, key), json_object_get(imported, key));
+    const json_t *last = setting_state(t, key);
+    if (!last || setting_section_kind(key) != SECTION_HISTORY)
+        return false;
+    if (!setting_is_set(last))
+        last = json_object_get(setting_record(t, key), "before");
+    return json_str(last, "section") &&
+           !bytes_eq(json_bytes(last, "section"), json_bytes(imported, "section"));
 }
 
 /* A setting may depend on a later one, so those that fail are tried again while others are taken. */
@@ -60,14 +66,14 @@ void setting_import_judge(struct setting_import *i, const struct admin_env *env)
 {
     struct import_trial t = {&env->conf, i, setting_states(env->stored_settings)};
     const char **keys = mem_alloc((json_object_size(i->states) + 1) * sizeof *keys), *key;
-    json_t *values = setting_values_of(i->states), *here = setting_values_of(t.taken), *state;
+    json_t *values = setting_values_of(i->states), *state;
     size_t n = 0;
     i->left_out = json_object();
     json_object_foreach (i->states, key, state) {
         if (json_is_null(json_object_get(values, key)))
             json_put(i->left_out, key, json_of_str("the file lacks a secret of it"));
-        else if (changes_history(here, values, key))
-            json_put(i->left_out, key, json_of_str("an import does not change an existing history"));
+        else if (changes_history(env->stored_settings, key, state))
+            json_put(i->left_out, key, json_of_str("it differs from the last definition of this history"));
         else
             keys[n++] = key;
     }
@@ -80,7 +86,6 @@ void setting_import_judge(struct setting_import *i, const struct admin_env *env)
                 keys[n++] = keys[k];
     }
     json_decref(values);
-    json_decref(here);
     json_decref(t.taken);
     free(keys);
 }
