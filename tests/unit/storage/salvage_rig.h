@@ -167,6 +167,52 @@ static inline struct outcome salvage_check(const struct damaged_store *d, struct
     return o;
 }
 
+static inline struct outcome image_check(const struct damaged_store *d, size_t length)
+{
+    struct salvage *s;
+    files_save(d, length);
+    assert_int_equal(salvage_open(&s, d->place.dir), OK);
+    const struct outcome o = salvage_check(d, s);
+    salvage_close(s);
+    return o;
+}
+
+/* An exact salvage gives no outdated record, and has a gap for each missing one. Returns false if it fails.
+ */
+static inline bool exact_check(const struct damaged_store *d)
+{
+    struct salvage *s;
+    const enum err e = salvage_open_exact(&s, d->place.dir);
+    for (unsigned n = 0; e == OK && n < KEYS * array_len(tables); n++) {
+        char buf[32];
+        struct bytes value = {0};
+        const bool is_there = salvage_get(s, tables[n / KEYS], key_of(buf, n % KEYS), &value);
+        assert_true(is_current(d, n % KEYS, is_there, value) ||
+                    (!is_there && salvage_has_gap(s, tables[n / KEYS], key_of(buf, n % KEYS))));
+    }
+    salvage_close(s);
+    return e == OK;
+}
+
+/* The number of keys that the store has as they were committed. */
+static inline unsigned store_check(struct damaged_store *d)
+{
+    unsigned current = 0;
+    struct store_reader *r;
+    struct store *s = place_open(&d->place);
+    assert_int_equal(store_look_begin(&r, s), OK);
+    for (unsigned n = 0; n < KEYS * array_len(tables); n++) {
+        char key[32];
+        struct bytes value;
+        const enum err e = store_get(r, tables[n / KEYS], key_of(key, n % KEYS), &value);
+        assert_true(e == OK || e == ERR_NOTFOUND);
+        current += is_current(d, n % KEYS, e == OK, value);
+    }
+    store_look_end(r);
+    store_close(s);
+    return current;
+}
+
 static inline struct lmdb_meta_page *meta_of(const struct damaged_store *d, bool is_newer)
 {
     struct lmdb_meta_page *a = (void *)d->image.p, *b = (void *)(d->image.p + PAGE);
