@@ -261,7 +261,8 @@ static void page_walk(struct page_search *p, struct tree_walk *w, size_t pgno, u
         w->is_unordered = true;
     } else if (!w->is_older && bit_has(p->free, pgno)) {
         gap_open(w);
-        w->is_doubtful = p->is_free_list_doubtful = true;
+        w->is_doubtful = true;
+        p->is_free_list_doubtful |= w->kind == WALK_TABLE;
     } else {
         bits_set(p, p->seen, pgno, 1);
         if (!w->is_older && lmdb_page_head(page).flags != LMDB_PAGE_LEAF)
