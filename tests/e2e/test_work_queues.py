@@ -145,6 +145,15 @@ class TestCluster(Rules, PartitionCase):
     def nodes(self, settings: dict[str, object] | None = None) -> list[Node]:
         return list(self.replicated(settings))
 
+    def test_a_stuck_replicated_worker_is_disconnected_for_one_at_another_node(self) -> None:
+        nodes = self.replicated(jobs_have(ack_timeout="1s"))
+        hung = self.worker(nodes[0], "hung", is_persistent=True, takes=never)
+        submit(self.publisher(nodes[2]), [1])
+        work([hung], lambda: hung.got)
+        good = self.worker(nodes[1], "good")
+        work([good], lambda: 1 in good.done)
+        hung.client.wait(wire.DISCONNECT, timeout=30)
+
     def test_no_job_is_lost_with_a_worker_that_hangs_one_that_crashes_and_the_backlogs_node(self) -> None:
         nodes = self.replicated({**jobs_have(ack_timeout="2s"), "mqtt.backlog_alarm_age": "1s"})
         hung = self.worker(nodes[0], "hung", is_persistent=True, takes=never)

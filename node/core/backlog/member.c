@@ -297,8 +297,7 @@ static bool is_passed_over(const struct group_member *m, const struct publicatio
     if (s->is_stalled && m->is_passed_over)
         return true;
     return s->q && s->q->queued && deliver_queue_is_full(s, p) &&
-           !strategy_has_affinity(s->shard->settings->share_strategy) &&
-           share_online(s->shard, m->sub->route) > 1 &&
+           !strategy_has_affinity(s->shard->settings->share_strategy) && member_group_online(m) > 1 &&
            backlog_is_reachable(s->shard, route_name(m->sub->route));
 }
 

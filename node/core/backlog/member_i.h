@@ -21,6 +21,8 @@ void member_leave(struct group_member *m, enum leave_cause cause);
 void member_answer(struct group_member *m, uint64_t seq, enum job_result result);
 /* Whether the group has somebody else for a job: so many connected members, or a persistent one. */
 bool member_has_takers(struct group_member *m, uint32_t online_min);
+/* The connected members of the group on all nodes. The member has its subscription. */
+uint32_t member_group_online(const struct group_member *m);
 
 /* The session has a QoS 2 job with this ticket at seq; it gives that job back; the member forgets them all.
  */

@@ -152,6 +152,19 @@ static bool holds_only_revoked(struct group_member *m)
     return false;
 }
 
+/* The route of a replicated member's subscription is in its partition's table, which lacks the other
+ * members, and has no counter for each shard. */
+uint32_t member_group_online(const struct group_member *m)
+{
+    const struct shard *sh = m->session->shard;
+    routes_lock(sh->node->routes);
+    const struct route *r =
+        routes_find(sh->node->routes, route_filter(m->sub->route), route_group(m->sub->route));
+    const uint32_t online = r ? share_online(sh, r) : 0;
+    routes_unlock(sh->node->routes);
+    return online;
+}
+
 /* A disconnect voids the worker's late acknowledgements. That gains nothing if no other worker is there, and
  * this one has room for more jobs. */
 static bool is_spared(const struct group_member *m)
@@ -160,7 +173,7 @@ static bool is_spared(const struct group_member *m)
     const enum stuck_workers which = s->shard->settings->backlogs.disconnects;
     if (which != STUCK_UNLESS_ALONE)
         return which == STUCK_NONE;
-    return m->sub && s->q->inflight < s->inflight_max && share_online(s->shard, m->sub->route) < 2;
+    return m->sub && s->q->inflight < s->inflight_max && member_group_online(m) < 2;
 }
 
 /* May free m. */
