@@ -31,11 +31,11 @@ void store_batch_fini(struct store_batch *b)
 
 void store_batch_reset(struct store_batch *b)
 {
+    if (mem_is_oversized(b->cap, b->n, KEEP_MAX))
+        store_batch_fini(b);
     b->n = 0;
     b->ops = 0;
     b->is_open = false;
-    if (b->cap > KEEP_MAX)
-        store_batch_fini(b);
 }
 
 static void room_make(struct store_batch *b, size_t need)

@@ -4,7 +4,7 @@
 #include "cluster/raft/ops.h"
 #include "proto/base/check.h"
 
-enum { HEAD_BYTES = 9, ENTRY_OVERHEAD_BYTES = 64, SHRINK_ENTRIES_MIN = 4096 };
+enum { HEAD_BYTES = 9, ENTRY_OVERHEAD_BYTES = 64, SHRINK_ENTRIES_MIN = 256 };
 
 bool entry_is_valid(uint32_t kind, struct bytes data)
 {

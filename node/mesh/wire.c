@@ -402,7 +402,7 @@ static void in_drop(struct wire *w, uint32_t n)
         return;
     w->in_n -= n;
     memmove(w->in, w->in + n, w->in_n);
-    if (!w->in_n && w->in_cap > IN_KEEP) {
+    if (!w->in_n && mem_is_oversized(w->in_cap, n, IN_KEEP)) {
         free(w->in);
         w->in = NULL;
         w->in_cap = 0;

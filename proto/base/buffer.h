@@ -45,9 +45,9 @@ static inline void buffer_fini(struct buffer *b)
 /* Empties the buffer, and frees its memory if that is more than everyday use needs. */
 static inline void buffer_reset(struct buffer *b)
 {
-    b->n = 0;
-    if (b->cap > (1 << 20))
+    if (mem_is_oversized(b->cap, b->n, 1 << 20))
         buffer_fini(b);
+    b->n = 0;
 }
 
 #endif

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 /* A message may take so many times its own size, and a little: repeated fields of one byte cost most. */
-enum { FACTOR = 64, FIXED = 64 << 10, BLOCK_FIRST = 256 << 10, BLOCK_KEEP = 8 << 20, ALIGN = 16 };
+enum { FACTOR = 64, FIXED = 64 << 10, BLOCK_FIRST = 256 << 10, BLOCK_KEEP = 16 << 20, ALIGN = 16 };
 
 struct rpc_arena {
     ProtobufCAllocator allocator;
@@ -69,9 +69,12 @@ void rpc_arena_reset(struct rpc_arena *a)
         a->overflow = o->next;
         free(o);
     }
-    if (want > a->cap && want <= BLOCK_KEEP) {
+    size_t cap = want > a->cap ? want * 2 : a->cap;
+    if (mem_is_oversized(cap, want, BLOCK_KEEP))
+        cap = BLOCK_FIRST;
+    if (cap != a->cap) {
         free(a->block);
-        a->cap = want * 2;
+        a->cap = cap;
         a->block = mem_alloc(a->cap);
     }
     a->n = a->overflow_n = 0;
@@ -97,7 +100,7 @@ void *rpc_unpack(const ProtobufCMessageDescriptor *type, struct bytes body, stru
 void rpc_buf_reset(struct rpc_buf *b)
 {
     enum { KEEP = 1 << 20 };
-    if (b->cap > KEEP)
+    if (mem_is_oversized(b->cap, b->n, KEEP))
         rpc_buf_fini(b);
     b->n = 0;
 }

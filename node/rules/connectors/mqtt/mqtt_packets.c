@@ -26,9 +26,9 @@ void mqtt_queue_consume(struct mqtt_queue *q, size_t n)
     q->at += n;
     if (q->at < q->bytes.n)
         return;
-    q->at = q->bytes.n = 0;
-    if (q->bytes.cap > BUFFER_KEPT_MAX)
+    if (mem_is_oversized(q->bytes.cap, q->bytes.n, BUFFER_KEPT_MAX))
         mqtt_queue_fini(q);
+    q->at = q->bytes.n = 0;
 }
 
 void mqtt_queue_fini(struct mqtt_queue *q)
