@@ -45,7 +45,7 @@ struct trace {
 struct traces {
     struct traces_conf conf;
     struct trace_sink sink;
-    struct ring **rings; /* made with the first trace */
+    struct ring *rings; /* one for each shard while a trace runs, else NULL; changed under lock */
     pthread_mutex_t lock;
     pthread_cond_t cond;
     struct trace all[TRACES_MAX]; /* under lock */
@@ -74,7 +74,7 @@ static void ring_read(const struct ring *r, uint64_t at, void *p, size_t n)
 static void on_put(void *ctx, uint32_t shard, uint32_t mask, uint64_t wall_ms, const char *line, size_t n)
 {
     struct traces *t = ctx;
-    struct ring *r = t->rings[shard];
+    struct ring *r = &t->rings[shard];
     struct record rec = {(uint32_t)n, mask, wall_ms};
     uint64_t head = atomic_load_explicit(&r->head, memory_order_relaxed);
     uint64_t used = head - atomic_load_explicit(&r->tail, memory_order_acquire);
@@ -157,6 +157,12 @@ static void ring_drain(struct traces *t, struct ring *r)
     lost_write(t, r);
 }
 
+static void rings_drain(struct traces *t)
+{
+    for (uint32_t i = 0; t->rings && i < t->conf.shards; i++)
+        ring_drain(t, &t->rings[i]);
+}
+
 static bool any_runs(const struct traces *t)
 {
     for (uint32_t i = 0; i < TRACES_MAX; i++)
@@ -170,8 +176,7 @@ static void *thread_main(void *arg)
     struct traces *t = arg;
     pthread_mutex_lock(&t->lock);
     while (!t->is_over) {
-        for (uint32_t i = 0; i < t->conf.shards; i++)
-            ring_drain(t, t->rings[i]);
+        rings_drain(t);
         t->rounds++;
         pthread_cond_broadcast(&t->cond);
         struct timespec until = mono_in_ms(WRITE_EVERY_MS);
@@ -187,12 +192,12 @@ static void *thread_main(void *arg)
 static bool thread_start(struct traces *t)
 {
     sigset_t all, before;
+    pthread_mutex_lock(&t->lock);
+    if (!t->rings)
+        t->rings = mem_zalloc(t->conf.shards * sizeof *t->rings);
+    pthread_mutex_unlock(&t->lock);
     if (t->has_thread)
         return true;
-    if (!t->rings)
-        t->rings = mem_zalloc(t->conf.shards * sizeof(struct ring *));
-    for (uint32_t i = 0; i < t->conf.shards && !t->rings[i]; i++)
-        t->rings[i] = mem_zalloc(sizeof(struct ring));
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     t->has_thread = pthread_create(&t->thread, NULL, thread_main, t) == 0;
@@ -338,6 +343,10 @@ void traces_close(struct traces *t, uint32_t number)
         close(x->fd);
     x->fd = -1;
     x->info.state = TRACE_STOPPED;
+    if (!any_runs(t)) {
+        free(t->rings);
+        t->rings = NULL;
+    }
     pthread_mutex_unlock(&t->lock);
     (void)keep(t, number); /* after a restart it would end again */
 }
@@ -463,8 +472,7 @@ void traces_free(struct traces *t)
         pthread_cond_broadcast(&t->cond);
         pthread_mutex_unlock(&t->lock);
         pthread_join(t->thread, NULL);
-        for (uint32_t i = 0; i < t->conf.shards; i++)
-            ring_drain(t, t->rings[i]);
+        rings_drain(t);
     }
     for (uint32_t i = 0; i < TRACES_MAX; i++) {
         if (t->all[i].info.state == TRACE_RUNS)
@@ -472,8 +480,6 @@ void traces_free(struct traces *t)
         if (t->all[i].fd >= 0)
             close(t->all[i].fd);
     }
-    for (uint32_t i = 0; t->rings && i < t->conf.shards; i++)
-        free(t->rings[i]);
     free(t->rings);
     pthread_mutex_destroy(&t->lock);
     pthread_cond_destroy(&t->cond);

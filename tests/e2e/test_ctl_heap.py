@@ -19,6 +19,17 @@ class Heap(Case):
         client.close()
         until(lambda: heap_bytes(node) < before + FILTERS * FILTER_BYTES / 2, 20, "the subscriptions are freed")
 
+    def test_the_buffers_of_traces_are_freed_with_the_last_one(self) -> None:
+        node = self.node({"node.workers": 4})
+        before = heap_bytes(node)
+        for names in ("ab", "c"):
+            for name in names:
+                node.ask("trace", "start", "client", name, "--to", name)
+            for name in names:
+                self.assertGreater(heap_bytes(node), before + 3_000_000)
+                node.ask("trace", "stop", name)
+            self.assertLess(heap_bytes(node), before + 2_000_000)
+
     @release_build
     def test_memory_that_is_freed_between_blocks_in_use_returns_to_the_system(self) -> None:
         node = self.node({"node.workers": 1})
