@@ -11,13 +11,14 @@ static void list(struct api_call *c)
     json_t *rows = json_array(),
            *from = json_of_time(latest_ms && latest_ms < now_ms ? now_ms - latest_ms : 0);
     for (enum timeline_kind k = 0; k < TIMELINE_KINDS; k++) {
-        const json_t *all = timeline_rows(c->env->timeline, k);
         if (kind ? strcmp(kind, timeline_kind_name(k)) != 0
                  : json_bool(c->query, "marks", false) && k <= TIMELINE_CHANGE)
             continue;
+        json_t *all = timeline_rows(c->env->timeline, k);
         for (size_t i = 0; i < json_array_size(all); i++)
             if (strcmp(json_str(json_array_get(all, i), "at"), json_string_value(from)) >= 0)
                 json_push(rows, json_incref(json_array_get(all, i)));
+        json_decref(all);
     }
     json_decref(from);
     walk_answer(c, rows);

@@ -19,11 +19,11 @@ struct timeline {
     char path[PATH_MAX];
     const char *node;
     struct log_sink *log;
-    json_t *rows[TIMELINE_KINDS];
-    json_t *groups;   /* the same rows, as an array for each group */
-    uint32_t dropped; /* rows that the file still has */
-    bool is_torn;     /* the file may end within a line */
-    bool is_failing;  /* the log has said so */
+    json_t *rows[TIMELINE_KINDS]; /* as their lines of the file: an object takes five times the memory */
+    json_t *groups;               /* the same rows, as an array for each group */
+    uint32_t dropped;             /* rows that the file still has */
+    bool is_torn;                 /* the file may end within a line */
+    bool is_failing;              /* the log has said so */
     uint64_t crash_end_ms;
     uint64_t failed_login_ms; /* monotonic; 0: there was none */
 };
@@ -42,16 +42,19 @@ static const char *group_of(char out[GROUP_NAME_MAX], const json_t *row)
     return out;
 }
 
-/* Takes the row. */
 static void row_keep(struct timeline *t, enum timeline_kind kind, json_t *row)
 {
+    struct text line = {0};
     char name[GROUP_NAME_MAX];
     json_t *rows = t->rows[kind], *group = json_object_get(t->groups, group_of(name, row));
     if (!group)
         CHECK(json_object_set_new_nocheck(t->groups, name, group = json_array()) == 0);
     json_put(row, "node", json_of_str(t->node));
-    json_push(rows, row);
-    json_push(group, json_incref(row));
+    json_line_put(&line, json_incref(row));
+    json_t *kept = json_stringn_nocheck(line.p, line.n);
+    text_fini(&line);
+    json_push(rows, kept);
+    json_push(group, json_incref(kept));
     if (json_array_size(rows) <= TIMELINE_EVENTS_MAX || json_array_size(group) <= TIMELINE_GROUP_MIN)
         return;
     size_t oldest = 0;
@@ -68,7 +71,7 @@ static void line_load(struct timeline *t, const char *line, size_t n)
     for (enum timeline_kind kind = 0; kind < TIMELINE_KINDS; kind++)
         if (bytes_eq(json_bytes(row, "kind"), bytes_str(timeline_kind_name(kind))) && json_str(row, "at") &&
             json_str(row, "event"))
-            row_keep(t, kind, json_incref(row));
+            row_keep(t, kind, row);
     json_decref(row);
 }
 
@@ -92,7 +95,7 @@ static bool file_rewrite(struct timeline *t)
     struct text all = {0};
     for (int kind = 0; kind < TIMELINE_KINDS; kind++)
         for (size_t i = 0; i < json_array_size(t->rows[kind]); i++)
-            json_line_put(&all, json_incref(json_array_get(t->rows[kind], i)));
+            text_add(&all, json_string_value(json_array_get(t->rows[kind], i)));
     const bool is_written = file_replace(t->path, bytes_of(all.p, all.n), 0600);
     text_fini(&all);
     if (is_written)
@@ -144,11 +147,15 @@ void timeline_add(struct timeline *t, const struct timeline_event *e)
     if (!is_written && !t->is_failing)
         LOG(t->log, LOG_WARNING, "timeline not written path=%s error=\"%s\"", t->path, strerror(errno));
     t->is_failing = t->is_torn = !is_written;
+    json_decref(row);
 }
 
-const json_t *timeline_rows(const struct timeline *t, enum timeline_kind kind)
+json_t *timeline_rows(const struct timeline *t, enum timeline_kind kind)
 {
-    return t->rows[kind];
+    json_t *rows = json_array();
+    for (size_t i = 0; i < json_array_size(t->rows[kind]); i++)
+        json_array_append_new(rows, json_loads(json_string_value(json_array_get(t->rows[kind], i)), 0, NULL));
+    return rows;
 }
 
 bool timeline_takes_failed_login(struct timeline *t)
@@ -162,13 +169,14 @@ bool timeline_takes_failed_login(struct timeline *t)
 /* Was the node's last event of its own a start? */
 static bool has_crashed(const struct timeline *t)
 {
-    const json_t *rows = t->rows[TIMELINE_NODE];
-    for (size_t i = json_array_size(rows); i-- > 0;) {
-        const struct bytes event = json_bytes(json_array_get(rows, i), "event");
-        if (!bytes_starts(event, bytes_str("alarm")))
-            return !bytes_eq(event, bytes_str("stopped"));
-    }
-    return false;
+    json_t *rows = timeline_rows(t, TIMELINE_NODE);
+    size_t i = json_array_size(rows);
+    while (i && bytes_starts(json_bytes(json_array_get(rows, i - 1), "event"), bytes_str("alarm")))
+        i--;
+    const bool was_start =
+        i && !bytes_eq(json_bytes(json_array_get(rows, i - 1), "event"), bytes_str("stopped"));
+    json_decref(rows);
+    return was_start;
 }
 
 static struct timeline *timeline_load(const char *data_dir, const char *node, struct log_sink *log)
@@ -195,11 +203,12 @@ static void timeline_unload(struct timeline *t)
 bool timeline_last_start_is(const char *data_dir, const char *version)
 {
     struct timeline *t = timeline_load(data_dir, "", NULL);
-    const json_t *rows = t->rows[TIMELINE_NODE];
+    json_t *rows = timeline_rows(t, TIMELINE_NODE);
     size_t i = json_array_size(rows);
     while (i && !bytes_starts(json_bytes(json_array_get(rows, i - 1), "event"), bytes_str("started")))
         i--;
     const bool is_it = i && bytes_eq(json_bytes(json_array_get(rows, i - 1), "subject"), bytes_str(version));
+    json_decref(rows);
     timeline_unload(t);
     return is_it;
 }

@@ -54,8 +54,8 @@ void timeline_free(struct timeline *t);
 uint64_t timeline_crash_end_ms(const struct timeline *t);
 /* Does nothing if t is NULL. */
 void timeline_add(struct timeline *t, const struct timeline_event *e);
-/* The rows of one kind, the oldest first. Borrowed. */
-const json_t *timeline_rows(const struct timeline *t, enum timeline_kind kind);
+/* A new array with the rows of one kind, the oldest first. */
+json_t *timeline_rows(const struct timeline *t, enum timeline_kind kind);
 const char *timeline_kind_name(enum timeline_kind kind);
 /* True at most once a minute: anybody can fail to log in, and must not push out the logins of others. */
 bool timeline_takes_failed_login(struct timeline *t);
