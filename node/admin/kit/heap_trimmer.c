@@ -12,20 +12,22 @@
 enum {
     INTERVAL_S_MIN = 10,
     INTERVAL_S_PER_CPU_MS = 1, /* trimming takes at most a thousandth of a core */
-    BUSY_CPU_MS_PER_S = 300,
+    TICK_MS = 100,             /* a load that begins runs for so long with the reserve of a quiet node */
+    TICKS_PER_S = 1000 / TICK_MS,
+    BUSY_CPU_MS_PER_TICK = TICK_MS * 3 / 10,
 };
 
 struct heap_trimmer {
-    struct event *timer;     /* every second */
+    struct event *timer;     /* every tick */
     uint64_t process_cpu_ms; /* at its last call */
-    uint64_t seconds_to_trim;
+    uint64_t ticks_to_trim;
     bool is_busy;
 };
 
 static void reserve_adjust(struct heap_trimmer *t)
 {
     const uint64_t cpu_ms = clock_ms(CLOCK_PROCESS_CPUTIME_ID);
-    const bool is_busy = cpu_ms - t->process_cpu_ms >= BUSY_CPU_MS_PER_S;
+    const bool is_busy = cpu_ms - t->process_cpu_ms >= BUSY_CPU_MS_PER_TICK;
     if (is_busy != t->is_busy)
         heap_limit_reserve(is_busy);
     t->is_busy = is_busy;
@@ -38,20 +40,20 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     reserve_adjust(t);
-    if (--t->seconds_to_trim)
+    if (--t->ticks_to_trim)
         return;
     const uint64_t started_ms = clock_ms(CLOCK_THREAD_CPUTIME_ID);
     heap_trim();
     const uint64_t seconds = (clock_ms(CLOCK_THREAD_CPUTIME_ID) - started_ms) * INTERVAL_S_PER_CPU_MS;
-    t->seconds_to_trim = seconds > INTERVAL_S_MIN ? seconds : INTERVAL_S_MIN;
+    t->ticks_to_trim = (seconds > INTERVAL_S_MIN ? seconds : INTERVAL_S_MIN) * TICKS_PER_S;
 }
 
 struct heap_trimmer *heap_trimmer_new(struct event_base *base)
 {
     struct heap_trimmer *t = mem_zalloc(sizeof *t);
-    t->seconds_to_trim = INTERVAL_S_MIN;
+    t->ticks_to_trim = (uint64_t)INTERVAL_S_MIN * TICKS_PER_S;
     t->timer = event_new(base, -1, EV_PERSIST, on_timer, t);
-    CHECK(t->timer && event_add(t->timer, &(struct timeval){.tv_sec = 1}) == 0);
+    CHECK(t->timer && event_add(t->timer, &(struct timeval){.tv_usec = TICK_MS * 1000L}) == 0);
     heap_limit_reserve(t->is_busy);
     return t;
 }
