@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/replication/entries.h"
 
-#include <stdlib.h>
-
-#include "proto/base/mem.h"
 #include "storage/walk.h"
 
 #define COMMIT_KEY    "redo"
@@ -11,14 +8,9 @@
 
 enum { KEY_BYTES = sizeof STAGED_PREFIX - 1 + 4, HEAD_BYTES = 4 };
 
-/* The entry that gets an operation of so many bytes. */
-static struct store_batch *entry_for(struct entries *e, size_t bytes, size_t bytes_max)
+static bool entry_has_room(const struct store_batch *entry, const struct store_op *op, size_t part_max)
 {
-    if (!e->n || (e->v[e->n - 1].n && e->v[e->n - 1].n + bytes > bytes_max)) {
-        e->v = mem_room(e->v, e->n, &e->cap, sizeof *e->v);
-        store_batch_init(&e->v[e->n++]);
-    }
-    return &e->v[e->n - 1];
+    return !entry->n || entry->n + op->key.n + op->value.n <= part_max;
 }
 
 static struct bytes staged_key(uint8_t key[KEY_BYTES], uint32_t number)
@@ -27,40 +19,42 @@ static struct bytes staged_key(uint8_t key[KEY_BYTES], uint32_t number)
     return bytes_of(key, KEY_BYTES);
 }
 
-static void stage(struct entries *e, struct bytes key, const struct store_op *op, size_t bytes_max)
+static void stage(struct store_batch *entry, struct bytes key, const struct store_op *op)
 {
-    const uint32_t n = HEAD_BYTES + op->key.n + op->value.n;
-    uint8_t *at = store_batch_reserve(entry_for(e, n, bytes_max), STORE_META, key, n);
+    uint8_t *at = store_batch_reserve(entry, STORE_META, key, HEAD_BYTES + op->key.n + op->value.n);
     *at++ = (uint8_t)op->kind;
     *at++ = (uint8_t)op->table;
     bytes_put(bytes_put(be16_put(at, (uint16_t)op->key.n), op->key), op->value);
 }
 
-static void carry_out(struct entries *e, struct bytes key, const struct store_op *op, size_t bytes_max)
+static void carry_out(struct store_batch *entry, struct bytes key, const struct store_op *op)
 {
-    struct store_batch *b = entry_for(e, (size_t)op->key.n + op->value.n, bytes_max);
-    store_batch_add(b, op);
-    store_batch_del(b, STORE_META, key);
+    store_batch_add(entry, op);
+    store_batch_del(entry, STORE_META, key);
 }
 
-void entries_of_batch(struct entries *out, struct store_batch *batch, size_t bytes_max)
+static void redo_end(struct entries *e)
+{
+    store_batch_del(&e->entry, STORE_META, bytes_str(COMMIT_KEY));
+    e->next = ENTRIES_NONE;
+}
+
+static void batch_part_make(struct entries *e, size_t part_max)
 {
     uint8_t key[KEY_BYTES];
     struct store_op op;
-    uint32_t number = 0;
-    if (batch->n <= bytes_max) {
-        *entry_for(out, 0, bytes_max) = *batch;
-        store_batch_init(batch);
+    for (size_t at = e->at; store_batch_next(&e->batch, &at, &op); e->at = at) {
+        if (!entry_has_room(&e->entry, &op, part_max))
+            return;
+        (e->next == ENTRIES_STAGE ? stage : carry_out)(&e->entry, staged_key(key, e->number++), &op);
+    }
+    if (e->next == ENTRIES_CARRY_OUT) {
+        redo_end(e);
         return;
     }
-    for (size_t at = 0; store_batch_next(batch, &at, &op);)
-        stage(out, staged_key(key, number++), &op, bytes_max);
-    store_batch_put(&out->v[out->n - 1], STORE_META, bytes_str(COMMIT_KEY), bytes_str(""));
-    number = 0;
-    for (size_t at = 0; store_batch_next(batch, &at, &op);)
-        carry_out(out, staged_key(key, number++), &op, bytes_max);
-    store_batch_del(&out->v[out->n - 1], STORE_META, bytes_str(COMMIT_KEY));
-    store_batch_reset(batch);
+    store_batch_put(&e->entry, STORE_META, bytes_str(COMMIT_KEY), bytes_str(""));
+    e->next = ENTRIES_CARRY_OUT;
+    e->at = e->number = 0;
 }
 
 static bool staged_read(struct store_op *op, struct bytes value)
@@ -75,34 +69,70 @@ static bool staged_read(struct store_op *op, struct bytes value)
     return kind <= STORE_DEL_PREFIX && table < STORE_JOURNAL && op->key.n;
 }
 
-/* The commit record sorts before the staged rows. */
-static enum err rows_read(struct entries *out, struct store_walk *w, size_t bytes_max)
+/* The commit record sorts before the staged rows. Earlier entries have deleted those that they carried out.
+ */
+static enum err rows_read(struct entries *e, struct store_walk *w, size_t part_max)
 {
     struct store_op op;
     if (!store_walk_next(w))
         return w->result;
     if (!bytes_eq(w->key, w->prefix)) {
-        store_batch_del_prefix(entry_for(out, 0, bytes_max), STORE_META, w->prefix);
+        store_batch_del_prefix(&e->entry, STORE_META, w->prefix);
+        e->next = ENTRIES_NONE;
         return OK;
     }
     while (store_walk_next(w)) {
         if (w->result != OK || !staged_read(&op, w->value))
             return ERR_CORRUPT;
-        carry_out(out, w->key, &op, bytes_max);
+        if (!entry_has_room(&e->entry, &op, part_max))
+            return OK;
+        carry_out(&e->entry, w->key, &op);
     }
-    store_batch_del(entry_for(out, 0, SIZE_MAX), STORE_META, w->prefix);
-    return w->result;
+    redo_end(e);
+    return w->result == ERR_NOTFOUND ? OK : w->result;
 }
 
-enum err entries_of_rows(struct entries *out, struct store *rows, size_t bytes_max)
+static enum err rows_part_make(struct entries *e, size_t part_max)
 {
     struct store_walk w = {.table = STORE_META, .prefix = bytes_str(COMMIT_KEY)};
-    enum err e = store_look_begin(&w.reader, rows);
-    if (e != OK)
-        return e;
-    e = rows_read(out, &w, bytes_max);
+    enum err result = store_look_begin(&w.reader, e->rows);
+    if (result != OK)
+        return result;
+    result = rows_read(e, &w, part_max);
     store_look_end(w.reader);
-    return e == ERR_NOTFOUND ? OK : e;
+    return result;
+}
+
+void entries_of_batch(struct entries *out, struct store_batch *batch, size_t whole_max)
+{
+    *out = (struct entries){.next = batch->n <= whole_max ? ENTRIES_WHOLE : ENTRIES_STAGE, .batch = *batch};
+    store_batch_init(batch);
+}
+
+void entries_of_rows(struct entries *out, struct store *rows)
+{
+    *out = (struct entries){.next = ENTRIES_RECOVER, .rows = rows};
+}
+
+enum err entries_next(struct entries *e, size_t part_max)
+{
+    store_batch_fini(&e->entry);
+    switch (e->next) {
+    case ENTRIES_WHOLE:
+        e->entry = e->batch;
+        store_batch_init(&e->batch);
+        e->next = ENTRIES_NONE;
+        return OK;
+    case ENTRIES_STAGE:
+    case ENTRIES_CARRY_OUT:
+        batch_part_make(e, part_max);
+        return OK;
+    case ENTRIES_RECOVER:
+        return rows_part_make(e, part_max);
+    case ENTRIES_NONE:
+        break;
+    }
+    return ERR_NOTFOUND;
 }
 
 bool entries_are_unfinished(struct store_reader *rows)
@@ -113,8 +143,7 @@ bool entries_are_unfinished(struct store_reader *rows)
 
 void entries_fini(struct entries *e)
 {
-    for (uint32_t i = 0; i < e->n; i++)
-        store_batch_fini(&e->v[i]);
-    free(e->v);
+    store_batch_fini(&e->entry);
+    store_batch_fini(&e->batch);
     *e = (struct entries){0};
 }

@@ -12,17 +12,24 @@
 
 #include "storage/store.h"
 
-/* To be submitted in order, each when the one before is applied. Begins as zeros. */
+/* Makes the entries one at a time, each when the one before is applied: the thread that copies them also
+ * sends the leader's heartbeats. Begins as zeros. */
 struct entries {
-    struct store_batch *v;
-    uint32_t n, cap;
+    enum { ENTRIES_NONE, ENTRIES_WHOLE, ENTRIES_STAGE, ENTRIES_CARRY_OUT, ENTRIES_RECOVER } next;
+    struct store_batch entry; /* the last one that was made */
+    struct store_batch batch;
+    size_t at;       /* in the batch */
+    uint32_t number; /* of the operation there */
+    struct store *rows;
 };
 
-/* Takes what is in the batch, and leaves it empty. An entry is longer than bytes_max only for one operation.
- */
-void entries_of_batch(struct entries *out, struct store_batch *batch, size_t bytes_max);
-/* The entries that an earlier leader has left undone; most often none. */
-MUST_USE enum err entries_of_rows(struct entries *out, struct store *rows, size_t bytes_max);
+/* Takes what is in the batch, and leaves it empty. Up to whole_max bytes, it becomes one entry. */
+void entries_of_batch(struct entries *out, struct store_batch *batch, size_t whole_max);
+/* The entries that an earlier leader has left undone; most often none. Borrows the rows. */
+void entries_of_rows(struct entries *out, struct store *rows);
+/* Makes e->entry. A part of a staged batch is longer than part_max only for one operation. ERR_NOTFOUND:
+ * there are no more. Other errors are those of the rows. */
+MUST_USE enum err entries_next(struct entries *e, size_t part_max);
 /* Whether the rows of this snapshot may have only a part of a staged batch. */
 bool entries_are_unfinished(struct store_reader *rows);
 void entries_fini(struct entries *e);

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-enum { ENTRY_BYTES_MAX = MULTIRAFT_BATCH_BYTES_MAX / 2, ROUND_MS_MAX = 50 };
+enum { ENTRY_BYTES_MAX = MULTIRAFT_BATCH_BYTES_MAX / 2, PART_BYTES_MAX = 1 << 20, ROUND_MS_MAX = 50 };
 _Static_assert(PARTITION_MESSAGE_BYTES_MAX + (512 << 10) < MULTIRAFT_BATCH_BYTES_MAX,
                "a chunk fits into an entry without pieces");
 
@@ -120,25 +120,28 @@ static void entries_go_on(struct leads *l, struct lead_slot *slot)
 {
     const struct leadership lead = slot->lead;
     slot->index = 0;
-    if (slot->submitted == slot->entries.n) {
+    enum err e = slot->is_put_off ? OK : entries_next(&slot->entries, PART_BYTES_MAX);
+    if (e == ERR_NOTFOUND) {
         order_post(l, &(struct order){.what = slot->rows ? ORDER_OPEN : ORDER_STORED,
                                       .lead = lead,
                                       .rows = slot->rows,
                                       .rows_state = slot->rows_state,
                                       .batch_bytes = multiraft_window_bytes(raft_of(l))});
         entries_fini(&slot->entries);
-        slot->submitted = 0;
         slot->rows = NULL;
         return;
     }
-    struct store_batch *entry = &slot->entries.v[slot->submitted];
-    enum err e = multiraft_submit(raft_of(l), lead.partition, lead.epoch, entry, &slot->index);
+    if (e != OK) {
+        leads_resign(l, &lead, e);
+        return;
+    }
+    struct store_batch *entry = &slot->entries.entry;
+    e = multiraft_submit(raft_of(l), lead.partition, lead.epoch, entry, &slot->index);
     slot->is_put_off = e == ERR_AGAIN;
     if (slot->is_put_off)
         return;
-    slot->submitted++;
     if (e == OK || e == ERR_CLOSED) { /* MULTIRAFT_STEP_DOWN follows */
-        store_batch_reset(entry);
+        store_batch_fini(entry);
         return;
     }
     LOG(l->log, LOG_ERROR, "partition batch refused partition=%u bytes=%zu error=\"%s\"", lead.partition,
@@ -172,7 +175,7 @@ static void lead_open(struct leads *l, const struct multiraft_event *event)
     enum err e = rows_view_new(&slot->rows, l->host->file(l->ctx), event->group);
     if (e == OK && state != ROWS_UNCHECKED)
         rows_view_set_compared(slot->rows);
-    e = e == OK ? entries_of_rows(&slot->entries, slot->rows, ENTRY_BYTES_MAX) : e;
+    entries_of_rows(&slot->entries, slot->rows);
     if (e == OK)
         entries_go_on(l, slot);
     else
@@ -232,7 +235,7 @@ void leads_submit(struct leads *l, const struct leadership *lead, struct store_b
     struct lead_slot *slot = slot_find(l, lead);
     if (!slot)
         return;
-    CHECK(!slot->entries.n && !slot->index); /* a partition has one batch in flight */
+    CHECK(!lead_slot_is_busy(slot)); /* a partition has one batch in flight */
     entries_of_batch(&slot->entries, batch, ENTRY_BYTES_MAX);
     if (l->has_rounds)
         rounds_on_batch(&l->rounds, lead->partition);

@@ -32,7 +32,6 @@ struct leads {
         struct leadership lead; /* epoch 0: the node does not lead the group */
         uint64_t index;         /* of the entry that is under way; 0: none is */
         struct entries entries; /* of the batch that is under way */
-        uint32_t submitted;     /* of them */
         struct store
             *rows; /* not NULL: the entries are an earlier leader's, and the partition opens after them */
         enum rows_state rows_state;
@@ -41,6 +40,11 @@ struct leads {
     } of[PARTITIONS_MAX];
     uint32_t put_off_next;
 };
+
+static inline bool lead_slot_is_busy(const struct lead_slot *slot)
+{
+    return slot->entries.next != ENTRIES_NONE || slot->is_put_off || slot->index;
+}
 
 void leads_on_event(struct leads *l, const struct multiraft_event *event);
 /* Takes what is in the batch, for the next round. */

@@ -259,7 +259,7 @@ bool replicas_is_busy(const struct world *w)
         for (uint32_t i = 0; i < SIM_SHARDS_MAX; i++)
             is_busy |= !list_is_empty(&r->to_shard[i]);
         for (uint32_t i = 0; i < w->partitions_n; i++)
-            is_busy |= r->leads.of[i].entries.n > 0;
+            is_busy |= lead_slot_is_busy(&r->leads.of[i]);
         if (is_busy)
             return true;
     }

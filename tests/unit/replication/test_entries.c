@@ -11,7 +11,7 @@
 #include "storage/walk.h"
 #include "tests/store/mem.h"
 
-enum { BYTES_MAX = 300, CHUNKS = 20 };
+enum { BYTES_MAX = 300, CHUNKS = 20, ENTRIES_MAX = 100 };
 
 static uint64_t meta_rows; /* before the batch */
 
@@ -62,52 +62,61 @@ static bool is_applied(struct store *rows)
     return has_it;
 }
 
-/* A new leader, which ends after so many entries. */
-static void lead(struct store *rows, uint32_t entries_max)
+/* Applies at most so many entries, and returns their number. */
+static uint32_t entries_apply(struct entries *e, struct store *rows, uint32_t entries_max)
 {
-    struct entries e = {0};
-    assert_int_equal(entries_of_rows(&e, rows, BYTES_MAX), OK);
-    for (uint32_t i = 0; i < e.n && i < entries_max; i++)
-        apply(rows, &e.v[i]);
-    entries_fini(&e);
+    enum err result = OK;
+    uint32_t n = 0;
+    for (; n < entries_max && (result = entries_next(e, BYTES_MAX)) == OK; n++) {
+        assert_true(e->entry.n < BYTES_MAX + 100);
+        apply(rows, &e->entry);
+    }
+    assert_int_equal(result, n < entries_max ? ERR_NOTFOUND : OK);
+    entries_fini(e);
+    return n;
+}
+
+/* A new leader, which ends after so many entries. */
+static uint32_t lead(struct store *rows, uint32_t entries_max)
+{
+    struct entries e;
+    entries_of_rows(&e, rows);
+    return entries_apply(&e, rows, entries_max);
 }
 
 static void a_small_batch_is_one_entry(void **state)
 {
     struct store *rows = rows_new();
-    struct entries e = {0};
+    struct entries e;
     (void)state;
     entries_make(&e, 1 << 20);
-    assert_int_equal(e.n, 1);
-    apply(rows, &e.v[0]);
+    assert_int_equal(entries_next(&e, BYTES_MAX), OK);
+    apply(rows, &e.entry);
     assert_true(is_applied(rows));
-    entries_fini(&e);
-    assert_int_equal(entries_of_rows(&e, rows, BYTES_MAX), OK);
-    assert_int_equal(e.n, 0);
+    assert_int_equal(entries_apply(&e, rows, ENTRIES_MAX), 0);
+    assert_int_equal(lead(rows, ENTRIES_MAX), 0);
     store_close(rows);
 }
 
 static void a_large_batch_is_whole_or_absent_after_any_entry(void **state)
 {
-    struct entries e = {0};
-    uint32_t whole = 0;
+    uint32_t whole = 0, end = 0;
     (void)state;
-    entries_make(&e, BYTES_MAX);
-    for (uint32_t end = 0; end <= e.n; end++) {
+    for (bool is_cut = true; is_cut; end++) {
         struct store *rows = rows_new();
-        for (uint32_t i = 0; i < end; i++) {
-            assert_true(e.v[i].n < BYTES_MAX + 100);
-            apply(rows, &e.v[i]);
-        }
+        struct entries e;
+        assert_true(end < ENTRIES_MAX);
+        entries_make(&e, BYTES_MAX);
+        is_cut = entries_apply(&e, rows, end) == end;
+        assert_true(is_cut || is_applied(rows));
         lead(rows, 1);
-        lead(rows, UINT32_MAX);
+        assert_true(lead(rows, ENTRIES_MAX) < ENTRIES_MAX);
         const bool has_it = is_applied(rows);
-        assert_true(has_it || (!whole && end < e.n));
+        assert_true(has_it || !whole);
         whole += has_it;
         store_close(rows);
     }
-    assert_in_range(whole, 2, e.n - 2);
-    entries_fini(&e);
+    assert_in_range(whole, 3, end - 3);
 }
 
 int main(void)
