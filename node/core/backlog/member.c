@@ -297,7 +297,7 @@ static bool is_passed_over(const struct group_member *m, const struct publicatio
     if (s->is_stalled && m->is_passed_over)
         return true;
     return s->q && s->q->queued && deliver_queue_is_full(s, p) &&
-           !strategy_has_affinity(s->shard->settings->share_strategy) && member_group_online(m) > 1 &&
+           !strategy_has_affinity(s->shard->settings->share_strategy) && member_takers(m).online > 1 &&
            backlog_is_reachable(s->shard, route_name(m->sub->route));
 }
 
@@ -306,7 +306,7 @@ static void direct_job_secure(struct group_member *m, struct publication *p, uin
 {
     struct session *s = m->session;
     struct slot *slot = s->q ? sendq_find(s->q, seq) : NULL;
-    if (slot && slot->is_job && slot->msg && slot->qos == 1 && backlog_is_wanted(s->shard, m->sub->route))
+    if (slot && slot->is_job && slot->msg && slot->qos == 1 && member_takers(m).has_backlog)
         job_keep(s->shard, p, slot, route_name(m->sub->route));
 }
 

@@ -19,10 +19,14 @@ void member_join(struct group_member *m);
 void member_leave(struct group_member *m, enum leave_cause cause);
 /* Tells the backlog of the member's room, and unless seq is 0 of a job. The member has joined. */
 void member_answer(struct group_member *m, uint64_t seq, enum job_result result);
+
+struct group_takers {
+    uint32_t online;  /* the connected members on all nodes */
+    bool has_backlog; /* see backlog_is_wanted() */
+};
+struct group_takers member_takers(const struct group_member *m);
 /* Whether the group has somebody else for a job: so many connected members, or a persistent one. */
 bool member_has_takers(struct group_member *m, uint32_t online_min);
-/* The connected members of the group on all nodes. The member has its subscription. */
-uint32_t member_group_online(const struct group_member *m);
 
 /* The session has a QoS 2 job with this ticket at seq; it gives that job back; the member forgets them all.
  */

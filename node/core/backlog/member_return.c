@@ -14,15 +14,29 @@
  */
 enum { REVOKED_MARGIN_MS = 1000 };
 
-bool member_has_takers(struct group_member *m, uint32_t online_min)
+static struct group_takers takers_of(struct shard *sh, const struct route *r)
+{
+    return (struct group_takers){r ? share_online(sh, r) : 0, r && backlog_is_wanted(sh, r)};
+}
+
+/* The route of a replicated member's subscription is in its partition's table, which lacks the other
+ * members, and has no counter for each shard. */
+struct group_takers member_takers(const struct group_member *m)
 {
     struct shard *sh = m->session->shard;
+    if (m->sub && !session_partition(m->session))
+        return takers_of(sh, m->sub->route);
     const struct group_name name = backlog_id_read(member_id(m));
     routes_lock(sh->node->routes);
-    const struct route *r = routes_find(sh->node->routes, name.filter, name.group);
-    const bool is_there = r && (share_online(sh, r) >= online_min || backlog_is_wanted(sh, r));
+    const struct group_takers takers = takers_of(sh, routes_find(sh->node->routes, name.filter, name.group));
     routes_unlock(sh->node->routes);
-    return is_there;
+    return takers;
+}
+
+bool member_has_takers(struct group_member *m, uint32_t online_min)
+{
+    const struct group_takers takers = member_takers(m);
+    return takers.online >= online_min || takers.has_backlog;
 }
 
 static void slot_requeue(struct group_member *m, struct partition *from, const struct slot *slot)
@@ -152,19 +166,6 @@ static bool holds_only_revoked(struct group_member *m)
     return false;
 }
 
-/* The route of a replicated member's subscription is in its partition's table, which lacks the other
- * members, and has no counter for each shard. */
-uint32_t member_group_online(const struct group_member *m)
-{
-    const struct shard *sh = m->session->shard;
-    routes_lock(sh->node->routes);
-    const struct route *r =
-        routes_find(sh->node->routes, route_filter(m->sub->route), route_group(m->sub->route));
-    const uint32_t online = r ? share_online(sh, r) : 0;
-    routes_unlock(sh->node->routes);
-    return online;
-}
-
 /* A disconnect voids the worker's late acknowledgements. That gains nothing if no other worker is there, and
  * this one has room for more jobs. */
 static bool is_spared(const struct group_member *m)
@@ -173,7 +174,7 @@ static bool is_spared(const struct group_member *m)
     const enum stuck_workers which = s->shard->settings->backlogs.disconnects;
     if (which != STUCK_UNLESS_ALONE)
         return which == STUCK_NONE;
-    return m->sub && s->q->inflight < s->inflight_max && member_group_online(m) < 2;
+    return m->sub && s->q->inflight < s->inflight_max && member_takers(m).online < 2;
 }
 
 /* May free m. */
