@@ -225,8 +225,8 @@ static bool is_within_restricted_history(const struct config *conf, const char *
     return false;
 }
 
-/* "open" are the histories without readers that had some, may have had some, or stay open while a wider one
- * gets some. */
+/* "open" are the histories without readers whose messages were restricted, or are in a wider history. A new
+ * definition has false: its history is opened only if it has messages from an earlier definition. */
 static json_t *histories_changed(const struct config *now, const struct config *next)
 {
     const struct settings before = {.histories = now->history_definitions, .histories_n = now->histories_n};
@@ -238,10 +238,10 @@ static json_t *histories_changed(const struct config *now, const struct config *
             json_put(limits, d->name,
                      json_pack("{so so}", "age_ms", json_of_u64(d->age_ms_max), "bytes",
                                json_of_u64(d->bytes_max)));
-        const bool is_passed_over =
-            is_within_restricted_history(next, d->topic) && !is_within_restricted_history(now, d->topic);
+        const bool is_passed_over = is_within_restricted_history(next, d->topic) &&
+                                    !(old && is_within_restricted_history(now, d->topic));
         if (!d->readers && (!old || old->readers || is_passed_over))
-            json_put(open, d->name, json_true());
+            json_put(open, d->name, json_boolean(old || is_passed_over));
         for (uint32_t k = 0; !old && k < before.histories_n; k++)
             if (history_definition_hides(d, &before.histories[k]))
                 json_put(hidden, before.histories[k].name, json_true());

@@ -132,7 +132,7 @@ class OneNode(HistoryCase):
             self.assertEqual(at_terminal(node, f"history {words}"), (0, "ok\n"), words)
 
     def test_a_history_that_is_left_open_is_a_cost(self) -> None:
-        node, cost = self.node(), "Cost: messages of the history plant that every user may read whom the ACL allows: 3"
+        node, cost = self.node(), "Cost: every user whom the ACL allows may read the history plant"
         self.recording(node, 3)
         self.assertIn(cost, node.ask("history", "create", "all", "#", "--readers", "ann", "--dry-run"))
         self.done(node, "history", "set", "plant", "--readers", "ann")
@@ -140,6 +140,14 @@ class OneNode(HistoryCase):
         self.done(node, "config", "unset", "histories.plant")
         self.assertIn(cost, node.ask("history", "create", "plant", "t/#", "--dry-run"))
         self.assertNotIn("Cost", node.ask("history", "create", "plant", "t/#", "--readers", "ann", "--dry-run"))
+
+    def test_an_empty_history_that_is_left_open_is_a_cost_on_every_node(self) -> None:
+        nodes, cost = self.replicated(), "Cost: every user whom the ACL allows may read the history "
+        self.recording(nodes[0], 0, "--readers", "ann")
+        for node in nodes:
+            self.assertIn(cost + "part", node.ask("history", "create", "part", "t/x", "--dry-run"))
+            self.assertIn(cost + "plant", node.ask("history", "set", "plant", "--any-reader", "--dry-run"))
+            self.assertNotIn(cost, node.ask("history", "create", "other", "u/#", "--dry-run"))
 
     def test_an_import_keeps_limits_and_readers(self) -> None:
         node = self.node()

@@ -256,8 +256,8 @@ static void on_history_counted(void *arg, const struct history_info *h)
         cost_add(census->counts, COST_HISTORY_MESSAGES_DELETED, h->name, h->messages);
     if (losses_name(census, "hidden", h->name))
         cost_add(census->counts, COST_HISTORY_HIDDEN, h->name, h->messages);
-    if (losses_name(census, "open", h->name))
-        cost_add(census->counts, COST_HISTORY_OPEN, h->name, h->messages);
+    if (json_is_false(json_object_getn(json_object_get(census->losses, "open"), name, h->name.n)))
+        cost_add(census->counts, COST_HISTORY_OPEN, h->name, h->messages > 0);
     if (h->topic.n)
         json_object_setn_new(json_object_get(census->counts, "history_topics"), name, h->name.n,
                              json_of_bytes(h->topic));
@@ -271,6 +271,10 @@ static void histories_visit(struct shard *sh, void *census)
 static void histories_count(const struct admin_env *env, const json_t *losses, json_t *counts)
 {
     struct queue_census census = {losses, counts};
+    const char *name;
+    json_t *is_certain;
+    json_object_foreach (json_object_get(losses, "open"), name, is_certain)
+        cost_add(counts, COST_HISTORY_OPEN, bytes_str(name), json_is_true(is_certain));
     json_put(counts, "history_topics", json_object());
     shards_ask_if(env->conf.io, env->conf.node, histories_exist, histories_visit, &census);
 }

@@ -13,7 +13,7 @@
  *      "discarding_bridges": {NAME: true}, "expiring_groups": {NAME: true}, "orphans_expire_sooner",
  *      "clean_bridges": {NAME: true} of those that get clean_start,
  *      "histories": {"limits": {NAME: {"age_ms", "bytes"}} that are new or lower, "hidden": {NAME: true},
- *                    "open": {NAME: true}},
+ *                    "open": {NAME: whether that holds for an empty history too}},
  *      "user_sources": {NAME: true}, "bridges": {NAME: true}, "groups": {NAME: true},
  *      "addresses": {ID: {"bind": an address that the listener would open, "fault": why it could not}}} */
 

@@ -149,8 +149,7 @@ static json_t *cost_text(enum cost_kind kind, const char *name, long long n)
         return json_sprintf(
             "readers within the new filter no longer get the past of the history %s, even by position", name);
     case COST_HISTORY_OPEN:
-        return json_sprintf("messages of the history %s that every user may read whom the ACL allows: %lld",
-                            name, n);
+        return json_sprintf("every user whom the ACL allows may read the history %s", name);
     case COST_GROUP_MESSAGES:
     case COST_KINDS:
         break;

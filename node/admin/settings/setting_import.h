@@ -3,7 +3,8 @@
 #define COVEY_ADMIN_SETTINGS_SETTING_IMPORT_H
 
 /* An import into a running node leaves out the cluster settings that `config set` would refuse. The node
- * would fail closed with them, and so shut out clients that it serves now. */
+ * would fail closed with them, and so shut out clients that it serves now. It also leaves out those that
+ * would change a history. */
 
 #include "node/admin/env.h"
 #include "node/admin/kit/text.h"

@@ -55,16 +55,6 @@ static void unit_require(const json_t *record, const char *key, const char *exam
         schema_report_add(report, SCHEMA_FATAL, key, "needs its unit, as in %s", example);
 }
 
-/* Readers could reach only one of two histories with the same filter. */
-static void last_topic_check(const struct history_definition *all, uint32_t n, struct schema_report *report)
-{
-    for (uint32_t i = 0; i + 1 < n; i++)
-        if (strcmp(all[i].topic, all[n - 1].topic) == 0)
-            schema_report_add(report, SCHEMA_FATAL, "topic",
-                              "the histories %s and %s cannot have the same filter", all[i].name,
-                              all[n - 1].name);
-}
-
 /* Each history keeps its own copies of the messages, and only its own readers guard them. */
 static void exposure_check(const struct history_definition *d, const struct history_definition *other,
                            struct schema_report *report)
@@ -75,9 +65,14 @@ static void exposure_check(const struct history_definition *d, const struct hist
                           d->name, other->name);
 }
 
-static void last_readers_check(const struct history_definition *all, uint32_t n, struct schema_report *report)
+/* Checks the last history against the others. Readers could reach only one of two with the same filter. */
+static void overlaps_check(const struct history_definition *all, uint32_t n, struct schema_report *report)
 {
     for (uint32_t i = 0; i + 1 < n; i++) {
+        if (strcmp(all[i].topic, all[n - 1].topic) == 0)
+            schema_report_add(report, SCHEMA_FATAL, "topic",
+                              "the histories %s and %s cannot have the same filter", all[i].name,
+                              all[n - 1].name);
         exposure_check(&all[i], &all[n - 1], report);
         exposure_check(&all[n - 1], &all[i], report);
     }
@@ -131,8 +126,7 @@ void config_histories_read(struct config *conf, struct schema_report *report)
         if (!schema_check(&schema, record, report))
             continue;
         definitions[conf->histories_n++] = definition_read(conf->arena, name, record, report);
-        last_topic_check(definitions, conf->histories_n, report);
-        last_readers_check(definitions, conf->histories_n, report);
+        overlaps_check(definitions, conf->histories_n, report);
     }
     report->prefix[prefix_n] = 0;
     json_decref(all);
