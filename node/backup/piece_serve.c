@@ -128,8 +128,10 @@ static bool has_handoffs(struct store *store, uint64_t bound)
 
 static enum piece_result drain_answer(struct serving *s, bool is_waiting)
 {
-    return is_waiting ? say(s, PIECE_WAIT, "its messages do not reach their queues; is a store full?")
-                      : PIECE_DONE;
+    return is_waiting
+               ? say(s, PIECE_WAIT,
+                     "its messages do not reach their queues: a store is full, or the nodes are overloaded")
+               : PIECE_DONE;
 }
 
 /* Handoffs are the outbox of the local sessions. */
