@@ -139,9 +139,11 @@ static void workload_crash(struct workload *h, struct store *s)
     model_apply(&h->durable, &batch);
     model_fini(&h->now);
     model_copy(&h->now, &h->durable);
-    store_batch_reset(&h->lazy);
+    struct store_batch replayed = h->lazy; /* op points into it */
+    store_batch_init(&h->lazy);
     if (batch.ops)
         store_batch_add(&h->lazy, &op);
+    store_batch_fini(&replayed);
 }
 
 static void run_model(uint64_t seed)
