@@ -12,6 +12,8 @@ static inline uint32_t placeholder_near_n(struct bytes text)
 {
     static const char *const words[] = {"$clientid", "$username", "{clientid}", "{username}"};
 
+    if (!text.n || (text.p[0] != '$' && text.p[0] != '{'))
+        return 0;
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (bytes_starts(text, bytes_str(words[i])))
             return (uint32_t)strlen(words[i]);
