@@ -225,8 +225,8 @@ static bool is_within_restricted_history(const struct config *conf, const char *
     return false;
 }
 
-/* "open" are the histories without readers whose messages were restricted, or are in a wider history. A new
- * definition has false: its history is opened only if it has messages from an earlier definition. */
+/* "open" are the histories without readers that had some, or come to lie within a wider one that has some.
+ * Any other new definition has false: it opens only messages that an earlier definition has left. */
 static json_t *histories_changed(const struct config *now, const struct config *next)
 {
     const struct settings before = {.histories = now->history_definitions, .histories_n = now->histories_n};

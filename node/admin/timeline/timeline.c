@@ -19,7 +19,7 @@ struct timeline {
     char path[PATH_MAX];
     const char *node;
     struct log_sink *log;
-    json_t *rows[TIMELINE_KINDS]; /* as their lines of the file: an object takes five times the memory */
+    json_t *rows[TIMELINE_KINDS]; /* as their lines of the file: an object takes many small blocks */
     json_t *groups;               /* the same rows, as an array for each group */
     uint32_t dropped;             /* rows that the file still has */
     bool is_torn;                 /* the file may end within a line */
