@@ -28,6 +28,7 @@ static bool piece_take(struct group *g, uint64_t from, const RaftMessage *messag
     if (consensus_install(g->consensus, from, message)) {
         group_install(g, s->copy, piece);
         s->copy = 0;
+        g->fill_overflow_ms = 0;
     }
     group_staging_drop(g);
     return true;
@@ -47,9 +48,28 @@ void fill_on_piece(struct group *g, uint64_t from, const RaftMessage *message)
     outbox_send(g, from, &answer);
 }
 
+/* An overflow begins when a fill meets a full store, and lasts while either of them recurs. */
+static void overflow_update(struct group *g, uint64_t timeout_ms)
+{
+    const bool is_filling = g->staging.copy, is_full = !g->m->has_room;
+    if (g->fill_overflow_ms ? is_filling || is_full : is_filling && is_full)
+        g->fill_overflow_ms = g->m->now_ms;
+    else if (g->m->now_ms - g->fill_overflow_ms >= timeout_ms)
+        g->fill_overflow_ms = 0;
+}
+
+bool multiraft_fill_overflows(const struct multiraft *m)
+{
+    for (const struct group *g = m->groups; g < m->groups + m->conf.groups; g++)
+        if (g->fill_overflow_ms)
+            return true;
+    return false;
+}
+
 void fill_tick(struct group *g)
 {
     const uint64_t timeout_ms = STAGING_TIMEOUT_MS + (uint64_t)ANSWER_COMMITS * g->delay_ms;
+    overflow_update(g, timeout_ms);
     if (g->staging.copy && (g->m->now_ms - g->staging.heard_ms >= timeout_ms || !g->m->has_room))
         group_staging_drop(g);
 }

@@ -111,6 +111,8 @@ void multiraft_on_partial_frame(struct multiraft *m, uint64_t member, uint64_t n
 void multiraft_on_commit(struct multiraft *m, enum err result, uint64_t now_ms);
 /* False: the store is so full that the rest is needed for the log and for deletions. True at the start. */
 void multiraft_set_room(struct multiraft *m, bool has_room);
+/* Whether a fill does not fit the store. Each attempt is deleted, so the store has room between them. */
+bool multiraft_fill_overflows(const struct multiraft *m);
 /* The bytes that the store holds, and those that it may still take. They decide how far logs grow beyond
  * log_bytes. Both are 0 at the start. */
 void multiraft_set_usage(struct multiraft *m, uint64_t used_bytes, uint64_t free_bytes);

@@ -201,6 +201,7 @@ struct group {
     uint32_t delay_ms; /* of the commits of its quickest majority, see fitness.h; 0 without a majority */
     struct lead lead;
     struct staging staging;
+    uint64_t fill_overflow_ms; /* when a fill that did not fit the store was last tried; 0: none is */
     struct damage damage;
     struct repair repair;
     uint64_t cut_to;       /* an applied entry is damaged, so the log is cut up to here */

@@ -106,6 +106,30 @@ class Disks(SickCase):
         self.await_health(nodes, 0)
         self.exchange(devices)
 
+    def test_a_node_that_a_fill_does_not_fit_says_so_until_it_fits(self) -> None:
+        nodes = self.unstarted({"storage.map_size": "32MB"})
+        nodes[2].configure({**nodes[2].settings, "storage.map_size": "8MB"})
+        nodes.start().await_state("safe")
+        away = self.stored(nodes[0], "away")
+        away.subscribe("big", qos=1)
+        away.disconnect()
+        nodes[2].stop()
+        nodes.await_state("degraded")
+        publisher = self.connected(nodes[0], timeout=40)
+        for number in range(100):
+            publisher.publish("big", b"%-100000d" % number, qos=1)
+        nodes[2].start()
+        until(lambda: nodes[2].log().count("raft room_again") >= 3, 60, nodes.log)
+        self.await_health(nodes, 1, "covey@n3: store_full: ")
+        attempts = nodes[2].log().count("raft room_again")
+
+        def has_tried_again() -> bool:
+            self.assertIn("store_full", nodes[2].ask("alarms", "list"))
+            return bool(nodes[2].log().count("raft room_again") >= attempts + 3)
+        until(has_tried_again, 60, nodes.log)
+        self.connected(nodes[0], "away", timeout=40)        # a clean start deletes the queue
+        self.await_health(nodes, 0)
+
     def test_a_slow_node_steps_aside_and_comes_back(self) -> None:
         nodes = self.unstarted()
         control = pathlib.Path(nodes[2].dir, "fault")

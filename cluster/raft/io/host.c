@@ -168,7 +168,7 @@ void host_usage(const struct host *h, uint64_t *used, uint64_t *usable, bool *is
 {
     *used = h->volume ? volume_used(h->volume) : 0;
     *usable = h->capacity - reserve_bytes(h->capacity);
-    *is_full = h->is_full;
+    *is_full = h->is_full || (h->node && multiraft_fill_overflows(h->node));
     if (h->volume)
         volume_commits(h->volume, commits);
 }

@@ -58,7 +58,7 @@ void host_limit_format(struct host *h, uint32_t format_max);
 struct multiraft *host_node(struct host *h);
 struct store *host_store(const struct host *h); /* NULL: the same */
 /* The store's bytes, the most that it may have before it is full, and its commits. Zeros while it is closed.
- */
+ * The store also counts as full while a fill does not fit. */
 struct writer_stats;
 void host_usage(const struct host *h, uint64_t *used, uint64_t *usable, bool *is_full,
                 struct writer_stats *commits);
