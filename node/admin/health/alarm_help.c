@@ -14,9 +14,9 @@ const struct alarm_help health_alarms[] = {
             LEVEL_CRITICAL,
             "A write to the store failed within the last 10 seconds. The node refuses the messages that it "
             "would have to store, and /readyz answers 503.",
-            "Read the cause in the log. If the disk is full, free some space. If the store has reached "
-            "storage.map_size, raise that setting. The node then recovers by itself. After damage, see "
-            "store_damaged.",
+            "Read the cause in the log. If the disk is full, free some space: the node recovers by itself. "
+            "If the store has reached storage.map_size, raise that setting, and restart the node. After "
+            "damage, see store_damaged.",
         },
     [ALARM_STORE_DAMAGED] =
         {
@@ -48,8 +48,8 @@ const struct alarm_help health_alarms[] = {
             LEVEL_WARNING,
             "The node's own store, or its store of replicated sessions, uses 90 % of the space that the disk "
             "or storage.map_size allows.",
-            "Run `covey ctl storage`. Enlarge the disk, raise storage.map_size, or delete retained messages "
-            "and abandoned sessions.",
+            "Run `covey ctl storage`. Enlarge the disk, raise storage.map_size and restart, or delete "
+            "retained messages and abandoned sessions.",
         },
     [ALARM_STORE_FULL] =
         {
@@ -58,8 +58,8 @@ const struct alarm_help health_alarms[] = {
             LEVEL_CRITICAL,
             "The store of replicated sessions has no room. Other nodes lead in this node's place, and "
             "/readyz answers 503. If most nodes are full, publishers wait.",
-            "Enlarge the disk, free some space on it, or raise storage.map_size. The node recovers by "
-            "itself.",
+            "Enlarge the disk, or free some space on it: the node recovers by itself. Or raise "
+            "storage.map_size, and restart the node.",
         },
     [ALARM_DISK_SLOW] =
         {
