@@ -204,6 +204,21 @@ bool multiraft_has_room(const struct multiraft *m, uint32_t group)
     return !full || 2 * roomy > group_config_voters(&g->config);
 }
 
+bool multiraft_is_majority_full(const struct multiraft *m, uint32_t group)
+{
+    CHECK(group < m->conf.groups);
+    const struct group_config *config = &m->groups[group].config;
+    uint32_t full = 0;
+    for (const struct server *s = config->servers; s < config->servers + config->n; s++) {
+        const struct peer *p = peer_by_id(m, s->id);
+        if (s->is_voter && s->id == m->record.id)
+            full += !m->has_room;
+        else if (s->is_voter && p && peer_is_heard(m, p, m->conf.election_ms))
+            full += !p->status.has_room;
+    }
+    return full && 2 * full >= group_config_voters(config);
+}
+
 void multiraft_resign(struct multiraft *m, uint32_t group, uint64_t epoch)
 {
     struct group *g = group_led(m, group, epoch, LEAD_SERVING);

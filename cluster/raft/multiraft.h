@@ -168,6 +168,8 @@ MUST_USE enum err multiraft_submit(struct multiraft *m, uint32_t group, uint64_t
 /* Whether this node leads the group, has room, and is not among a majority of voters without room. If not,
  * the caller submits only batches that free room or need next to none. */
 bool multiraft_has_room(const struct multiraft *m, uint32_t group);
+/* Whether every majority of the group's voters has one that says it is full. An absent voter is not full. */
+bool multiraft_is_majority_full(const struct multiraft *m, uint32_t group);
 /* The reserve of the store is made for batches of about this size. */
 uint32_t multiraft_window_bytes(const struct multiraft *m);
 /* Ends the leadership of this epoch, if it lasts. While the node leads the group, another one begins. */

@@ -18,7 +18,7 @@ struct order {
     struct store *rows;
     enum rows_state rows_state;
     uint32_t batch_bytes;
-    bool has_room;
+    enum partition_room room;
     const struct leads *leads; /* a shard reads only the fields that never change */
 };
 
@@ -68,7 +68,7 @@ static void order_run(struct shard *sh, void *arg)
         order_send(o, order_answer);
         return;
     case ORDER_ROOM:
-        partition_set_room(sh, &o->lead, o->has_room);
+        partition_set_room(sh, &o->lead, o->room);
         break;
     case ORDER_HAND_OVER:
         partition_hand_over(sh, &o->lead);
@@ -171,7 +171,7 @@ static void lead_open(struct leads *l, const struct multiraft_event *event)
     const enum rows_state state = known == MULTIRAFT_ROWS_REPAIRED  ? ROWS_REPAIRED
                                   : known == MULTIRAFT_ROWS_WAITING ? ROWS_WAITING
                                                                     : ROWS_UNCHECKED;
-    *slot = (struct lead_slot){.lead = lead, .rows_state = state, .has_room = true};
+    *slot = (struct lead_slot){.lead = lead, .rows_state = state, .room = PARTITION_HAS_ROOM};
     enum err e = rows_view_new(&slot->rows, l->host->file(l->ctx), event->group);
     if (e == OK && state != ROWS_UNCHECKED)
         rows_view_set_compared(slot->rows);
@@ -262,15 +262,24 @@ void leads_flush(struct leads *l, uint64_t now_ms)
             entries_go_on(l, &l->of[i]);
 }
 
+static enum partition_room partition_room_of(const struct multiraft *raft, uint32_t partition)
+{
+    if (multiraft_has_room(raft, partition))
+        return PARTITION_HAS_ROOM;
+    return multiraft_is_majority_full(raft, partition) ? PARTITION_IS_FULL : PARTITION_AWAITS_ROOM;
+}
+
 void leads_tell_room(struct leads *l)
 {
     put_off_submit(l);
     for (struct lead_slot *slot = l->of; slot < l->of + PARTITIONS_MAX; slot++) {
-        if (!slot->lead.epoch || slot->rows ||
-            slot->has_room == multiraft_has_room(raft_of(l), slot->lead.partition))
+        if (!slot->lead.epoch || slot->rows)
             continue;
-        slot->has_room = !slot->has_room;
-        order_post(l, &(struct order){.what = ORDER_ROOM, .lead = slot->lead, .has_room = slot->has_room});
+        const enum partition_room room = partition_room_of(raft_of(l), slot->lead.partition);
+        if (room == slot->room)
+            continue;
+        slot->room = room;
+        order_post(l, &(struct order){.what = ORDER_ROOM, .lead = slot->lead, .room = room});
     }
 }
 

@@ -35,7 +35,7 @@ struct leads {
         struct store
             *rows; /* not NULL: the entries are an earlier leader's, and the partition opens after them */
         enum rows_state rows_state;
-        bool has_room;
+        enum partition_room room;
         bool is_put_off; /* its next entry waits for a later commit */
     } of[PARTITIONS_MAX];
     uint32_t put_off_next;

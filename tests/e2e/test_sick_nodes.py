@@ -13,6 +13,7 @@ from cluster import Cluster
 from harness import Port, Raw, until, wire
 from partitions import STORED, Device, PartitionCase, run
 from test_clock_set import Clock
+from test_history_admin import payloads, recorded, shown
 
 SUBNET = "10.81.0"
 IDS = [f"dev{n}" for n in range(24)]
@@ -105,6 +106,25 @@ class Disks(SickCase):
         ballast.unlink()
         self.await_health(nodes, 0)
         self.exchange(devices)
+
+    def test_one_full_node_and_an_absent_one_cost_a_history_nothing(self) -> None:
+        nodes, folder = self.unstarted(), self.mounted("96m")
+        nodes[2].data = os.path.join(folder, "data")
+        nodes[2].configure(nodes[2].settings)
+        self.await_spread(nodes.start())
+        ballast = self.fill_third_disk(nodes, folder)
+        until(lambda: not nodes.leads(0).get(nodes.name(2)), 60, nodes.told)
+        self.assertEqual(nodes[0].ask("history", "create", "plant", "t/#"), "ok\n")
+        publisher = self.connected(nodes[0], timeout=40)
+        for number in range(20):
+            publisher.publish("t/x", b"%d" % number, qos=2)
+        leader, other = nodes.nodes[:2] if shown(nodes[0])["node"] == nodes.name(0) else nodes.nodes[1::-1]
+        other.kill()
+        until(lambda: "node_down" in leader.ask("alarms", "list"), 60, leader.log)
+        other.start()
+        ballast.unlink()
+        nodes.await_state("safe")
+        self.assertEqual(until(lambda: payloads(recorded(leader)), 30, nodes.log), list(map(str, range(20))))
 
     def test_a_node_that_a_fill_does_not_fit_says_so_until_it_fits(self) -> None:
         nodes = self.unstarted({"storage.map_size": "32MB"})

@@ -104,7 +104,7 @@ static uint64_t space_of(const struct history *h, uint64_t used, uint64_t max)
     used += p ? bytes + bytes / 2 : 0;
     if (used > limit)
         return bytes - ((used - limit) / parts < bytes / 2 ? (used - limit) / parts : bytes / 2);
-    if (p && !p->has_room) /* the other replicas are full */
+    if (p && p->is_full) /* the other replicas are full */
         return bytes - bytes / 16;
     return bytes + (limit - used) / parts / (count ? count : 1);
 }

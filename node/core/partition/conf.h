@@ -40,6 +40,13 @@ enum rows_state {
     ROWS_REPAIRED,  /* a row that is missing or incomplete is lost, and is skipped as on a single node */
 };
 
+/* Whether the stores of a partition's replicas take more data. */
+enum partition_room {
+    PARTITION_HAS_ROOM,
+    PARTITION_AWAITS_ROOM, /* until an absent replica is back, or another one leads */
+    PARTITION_IS_FULL,     /* until something is deleted */
+};
+
 /* What the replicated store does for the shards. Called on a shard's thread; no function may block. */
 struct replicator {
     void *ctx;

@@ -311,12 +311,13 @@ void partition_open(struct shard *sh, const struct leadership *lead, struct stor
         partition_step(sh, lead->partition);
 }
 
-void partition_set_room(struct shard *sh, const struct leadership *lead, bool has_room)
+void partition_set_room(struct shard *sh, const struct leadership *lead, enum partition_room room)
 {
     struct partition *p = partition_find(sh->partitions, lead);
     if (!p)
         return;
-    p->has_room = has_room;
+    p->has_room = room == PARTITION_HAS_ROOM;
+    p->is_full = room == PARTITION_IS_FULL;
     tunnels_on_room(p);
 }
 

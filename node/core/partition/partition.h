@@ -24,7 +24,7 @@ void partition_hand_over(struct shard *sh, const struct leadership *lead);
 /* The submitted batch is committed, and is in the rows. Without room the partition takes no new messages
  * and sessions. */
 void partition_on_stored(struct shard *sh, const struct leadership *lead);
-void partition_set_room(struct shard *sh, const struct leadership *lead, bool has_room);
+void partition_set_room(struct shard *sh, const struct leadership *lead, enum partition_room room);
 
 /* Deletes what the partition has noted of a member that will never come back. */
 void partition_forget(struct partition *p, uint64_t member);

@@ -108,9 +108,9 @@ struct partition {
         uint64_t next_check_ms; /* the next look for copies of lost owners */
     } takeover;                 /* see mirror/takeover.h */
     enum err failure; /* not OK: the rows could not be read; it says nothing more, and closes with the turn */
-    bool has_room;
-    bool is_room_awaited; /* a tunnel has a message that waits for room */
-    bool must_commit;     /* the next batch is submitted even if it changes nothing */
+    bool has_room, is_full; /* see enum partition_room */
+    bool is_room_awaited;   /* a tunnel has a message that waits for room */
+    bool must_commit;       /* the next batch is submitted even if it changes nothing */
 };
 
 struct leader {

@@ -138,6 +138,7 @@ static void a_full_majority_stops_writes(uint64_t seed)
         NODE(i)->tight_until_ms = NODE(i) == leader ? 0 : UINT64_MAX;
     world_run(3000);
     EXPECT(rest_leader(0) == leader && !multiraft_has_room(leader->raft, 0));
+    EXPECT(multiraft_is_majority_full(leader->raft, 0));
 }
 
 static void a_slow_node_steps_aside(uint64_t seed)

@@ -180,13 +180,13 @@ static void a_full_partition_takes_deletions_and_gets_the_rest_later(void **stat
     (void)state;
     requests_change(0, 10, true);
     run(500);
-    partition_set_room(t.b->sh, &lead, false);
+    partition_set_room(t.b->sh, &lead, PARTITION_IS_FULL);
     requests_change(10, 30, true);
     requests_change(0, 5, false);
     run(3000);
     assert_int_equal(store_count(t.rows, STORE_REQUESTS), 5);
     assert_true(mirror_is_behind(t.b->sh));
-    partition_set_room(t.b->sh, &lead, true);
+    partition_set_room(t.b->sh, &lead, PARTITION_HAS_ROOM);
     run(2000);
     assert_int_equal(store_count(t.rows, STORE_REQUESTS), 25);
     assert_false(mirror_is_behind(t.b->sh));

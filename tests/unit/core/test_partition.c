@@ -418,7 +418,7 @@ static void messages_wait_for_room_and_acknowledgements_pass(void **state)
 {
     (void)state;
     peer_lead();
-    partition_set_room(t.b->sh, &lead, false);
+    partition_set_room(t.b->sh, &lead, PARTITION_IS_FULL);
     tunnel_publish('u', 1);
     tunnel_publish('u', 0);
     tunnel_pubrec();
@@ -426,7 +426,7 @@ static void messages_wait_for_room_and_acknowledgements_pass(void **state)
     assert_true(packet_was_sent(PACKET_PUBREL));
     assert_false(packet_was_sent(PACKET_PUBACK));
     assert_int_equal(t.b->sh->counters.v[C_PUBLISH_RECEIVED], 0);
-    partition_set_room(t.b->sh, &lead, true);
+    partition_set_room(t.b->sh, &lead, PARTITION_HAS_ROOM);
     turn();
     assert_int_equal(t.b->sh->counters.v[C_PUBLISH_RECEIVED], 2);
     assert_int_equal(sent_take(MESSAGE_CLOSE, 0).id, 0);
@@ -436,7 +436,7 @@ static void the_end_of_a_connection_does_not_wait_for_room(void **state)
 {
     (void)state;
     peer_lead();
-    partition_set_room(t.b->sh, &lead, false);
+    partition_set_room(t.b->sh, &lead, PARTITION_IS_FULL);
     tunnel_publish('u', 1);
     PEER_SEND(end, TUNNEL, .conn_end = CONN_END_LOST);
     commit();
