@@ -56,7 +56,7 @@ void bans_tell(struct mesh *m, struct ban_mail *mail)
     free(mail);
 }
 
-bool bans_on_frame(struct mesh *m, struct bytes body)
+bool bans_on_frame(struct mesh *m, struct peer *p, struct bytes body)
 {
     struct rpc_bans b;
     if (!rpc_bans_read(&b, body, m->arena))
@@ -65,6 +65,7 @@ bool bans_on_frame(struct mesh *m, struct bytes body)
         if (b.items[i].stamp >= HLC_STAMP_MAX)
             return false;
     }
-    mesh_mail(m, 0, &(struct mail){.kind = MAIL_BANS, .arg = ban_mail_new(body)});
+    mesh_mail(m, 0, &(struct mail){.kind = MAIL_BANS, .arg = ban_mail_for_shard(m->node, body)});
+    p->has_sent_bans |= b.n < BANS_PIECE_MAX;
     return true;
 }

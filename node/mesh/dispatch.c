@@ -69,7 +69,7 @@ bool peer_on_frame(struct mesh *m, struct peer *p, unsigned op, struct bytes bod
     case RPC_ADMIN:
         return admin_on_frame(m, p, body);
     case RPC_BANS:
-        return bans_on_frame(m, body);
+        return bans_on_frame(m, p, body);
     case RPC_COMMAND:
         return commands_on_frame(m, body);
     case RPC_HELLO:

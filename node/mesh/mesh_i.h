@@ -66,6 +66,7 @@ struct peer {
     uint8_t slot_load; /* the one that a snapshot goes into; SLOT_NONE */
 
     struct roster_entry noted; /* as it was last stored */
+    bool has_sent_bans;        /* since this node has started */
     bool is_known;             /* it was met before, or stood in the list of members at our start */
     enum { PEER_NEVER_LINKED, PEER_AWAITED, PEER_MET } meeting; /* see mesh_peer_met() */
     bool is_missed; /* from that list, and may be starting as we are: it is waited for, see peers_meet_step()
@@ -379,7 +380,7 @@ void wills_step(struct mesh *m);
 /* ---- bans.c --------------------------------------------------------------------------------------- */
 struct ban_mail;
 void bans_on_reset(struct mesh *m, struct peer *p);
-bool bans_on_frame(struct mesh *m, struct bytes body);
+bool bans_on_frame(struct mesh *m, struct peer *p, struct bytes body);
 
 /* ---- commands.c ----------------------------------------------------------------------------------- */
 void commands_tell(struct mesh *m, struct command_mail *mail); /* takes mail */

@@ -17,7 +17,9 @@
  * lacks a record that may restrict access.
  *
  * The first contact brings the cluster's settings and switches, and the host accepts no client before it. The
- * first peer that answers may have been away too, so the contact needs each peer that can be reached. */
+ * first peer that answers may have been away too, so the contact needs each peer that can be reached.
+ *
+ * Bans travel beside the tables, and may come later. CURRENT and the first contact wait for them too. */
 
 enum {
     OTHER_SEEDS_MS = 3000, /* the first contact's wait for seeds without a link, once a peer has answered */
@@ -155,6 +157,11 @@ static bool newcomer_waits(struct tables *t, const struct census *c)
     return s->is_newcomer;
 }
 
+static bool waits_for_bans(const struct tables *t)
+{
+    return t->view.awaits_bans && (t->startup.is_newcomer || t->view.uptime_ms < TABLES_HEAR_MS);
+}
+
 /* A part of the ACL may allow more than all of it, so no time limit ends the filling. */
 static bool is_waiting(struct tables *t, const struct census *c)
 {
@@ -180,6 +187,8 @@ static bool has_contact(const struct tables *t, const struct census *c)
 void startup_poll(struct tables *t)
 {
     struct startup *s = &t->startup;
+    if (waits_for_bans(t))
+        return;
     const struct census c = census_take(t);
     if (s->state != TABLES_CURRENT && !is_waiting(t, &c)) {
         s->state = TABLES_CURRENT;

@@ -103,8 +103,9 @@ struct tables_view {
     uint32_t expected; /* the other nodes that the seeds or the membership name */
     const struct tables_link *links;
     uint32_t links_n;
-    bool is_dialing; /* an expected node has no link, and is not known to be down */
-    bool is_damaged; /* the node has lost a record that may restrict access */
+    bool is_dialing;  /* an expected node has no link, and is not known to be down */
+    bool is_damaged;  /* the node has lost a record that may restrict access */
+    bool awaits_bans; /* the bans of a linked peer are not yet in force here */
 };
 
 /* The state begins as TABLES_BEHIND. */

@@ -212,6 +212,18 @@ class TestCluster(Setups, SickCase):
         self.assertEqual(restored.cli("restore", backup).returncode, 0)
         self.behaves_as_0_2_0([restored.start()])
 
+    def test_a_node_that_starts_admits_nobody_before_it_has_the_bans(self) -> None:
+        """A node of 0.2.0 without HTTP never names its cluster, so bans are exchanged seconds after the tables."""
+        nodes = self.cluster(3, start=False)
+        nodes[0].program = program_of("0.2.0")
+        nodes.start()
+        nodes[2].stop()
+        nodes[1].ask("ban", "add", "clientid", "thief")
+        thief = nodes[2].start().client()
+        self.addCleanup(thief.close)
+        thief.send(wire.connect("thief"))
+        self.assertEqual(thief.recv(timeout=WAIT).reason, 0x8A)
+
     def test_nodes_of_0_3_0_and_new_ones_share_their_counts(self) -> None:
         nodes = self.cluster(2, {"limits.user.max_subscriptions": 5}, start=False)
         nodes[0].program = program_of("0.3.0")

@@ -58,8 +58,10 @@ static void view_give(struct replica *r)
     cluster->io_stats(cluster->ctx, &stats);
     const uint32_t seeds = stats.seeds > info.seeds_own ? stats.seeds - info.seeds_own : 0;
     struct tables_link *links = mem_alloc((info.peers_n + 1) * sizeof *links);
+    bool awaits_bans = bans_are_pending(r->env->conf.node); /* read after the info, so that none is missed */
     for (uint32_t i = 0; i < info.peers_n; i++) {
         const struct mesh_peer_info *p = &info.peers[i];
+        awaits_bans |= p->awaits_bans;
         const bool is_recent = llabs((long long)(wall_ms() - p->linked_since_ms)) < RELINK_MS;
         links[i] = (struct tables_link){p->member.name, p->linked_since_ms, p->is_linked,
                                         !p->is_linked && p->member.state != MEMBER_LEFT && is_recent};
@@ -75,9 +77,10 @@ static void view_give(struct replica *r)
                                                 .links_n = info.peers_n,
                                                 .is_dialing = !is_running || !info.has_seeds_set ||
                                                               has_unresolved_seed || info.is_dialing,
-                                                .is_damaged = r->env->closes & CLOSES_CLIENTS});
+                                                .is_damaged = r->env->closes & CLOSES_CLIENTS,
+                                                .awaits_bans = awaits_bans});
     /* A member that has lost its disk briefly has two entries with one name. Only the new one is linked. */
-    for (uint32_t i = 0, whole = 0; r->env->closes && i < info.peers_n; i++)
+    for (uint32_t i = 0, whole = 0; r->env->closes && !awaits_bans && i < info.peers_n; i++)
         if (info.peers[i].is_linked && tables_has_all_of(r->tables, info.peers[i].member.name))
             peer_whole_tell(r->env, &info.peers[i].member.id, ++whole == expected);
     free(links);

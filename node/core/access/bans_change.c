@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { KEY_N = 16, LIST_STEP = 500, SWEEP_EVERY_MS = 10000 };
+enum { KEY_N = 16, SWEEP_EVERY_MS = 10000 };
 
 /* ---- changes -------------------------------------------------------------------------------------- */
 
@@ -37,6 +37,19 @@ struct ban_mail *ban_mail_new(struct bytes body)
     m->n = body.n;
     bytes_put(m->body, body);
     return m;
+}
+
+struct ban_mail *ban_mail_for_shard(const struct node *n, struct bytes body)
+{
+    struct ban_mail *m = ban_mail_new(body);
+    m->is_pending = true;
+    __atomic_add_fetch(&n->shards[0]->ban_changes.mails_pending, 1, __ATOMIC_SEQ_CST);
+    return m;
+}
+
+bool bans_are_pending(const struct node *n)
+{
+    return __atomic_load_n(&n->shards[0]->ban_changes.mails_pending, __ATOMIC_SEQ_CST) != 0;
 }
 
 static struct bytes store_key(uint8_t out[KEY_N], const struct rpc_ban *b)
@@ -88,7 +101,8 @@ static void store_del(void *ctx, const struct rpc_ban *b)
 
 static void tell(struct shard *sh, uint32_t to, struct bytes body)
 {
-    mail_push(sh, to, &(struct mail){.kind = MAIL_BANS, .arg = ban_mail_new(body)});
+    struct ban_mail *m = to == MAIL_TO_CLUSTER ? ban_mail_new(body) : ban_mail_for_shard(sh->node, body);
+    mail_push(sh, to, &(struct mail){.kind = MAIL_BANS, .arg = m});
 }
 
 /* On shard 0. */
@@ -185,6 +199,8 @@ void bans_arrive(struct shard *sh, struct ban_mail *mail)
         else
             bans_enforce(sh, &m);
     }
+    if (mail->is_pending)
+        __atomic_sub_fetch(&sh->node->shards[0]->ban_changes.mails_pending, 1, __ATOMIC_SEQ_CST);
     free(mail);
 }
 
@@ -274,10 +290,10 @@ bool ban_del(struct shard *sh, enum rpc_ban_as as, struct bytes who)
 static bool pack(struct shard *sh, uint32_t *place, struct rpc_buf *out,
                  bool (*wanted)(const struct rpc_ban *b, uint64_t wall_ms))
 {
-    struct rpc_ban items[LIST_STEP];
+    struct rpc_ban items[BANS_PIECE_MAX];
     uint32_t n = 0;
     const struct ban *e = NULL;
-    while (n < LIST_STEP && (e = ptrtab_next(&sh->bans.all, place))) {
+    while (n < BANS_PIECE_MAX && (e = ptrtab_next(&sh->bans.all, place))) {
         if (!wanted || wanted(&e->b, sh->wall_ms)) {
             items[n] = e->b;
             times_show(sh, &items[n++]);

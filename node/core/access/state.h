@@ -121,6 +121,8 @@ struct ban_changes {
     uint64_t held_ms;     /* monotonic: since when something waits for that */
     struct ban_mail *in;  /* what others tell */
     struct ban_mail *out; /* whom to tell everything */
+
+    uint32_t mails_pending; /* of shard 0, for the node; atomic, see bans_are_pending() */
 };
 
 #endif

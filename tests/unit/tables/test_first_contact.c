@@ -52,6 +52,20 @@ static void a_node_waits_for_each_peer_that_it_can_reach(void **state)
     assert_true(has_contact_after(0));
 }
 
+static void a_node_waits_for_the_bans_of_its_peers(void **state)
+{
+    (void)state;
+    world.awaits_bans = true;
+    for (int peer = 1; peer < WORLD_NODES; peer++)
+        hear(peer);
+    world.is_dialing = false;
+    assert_false(has_contact_after(5000));
+    assert_false(world.nodes[0].is_current);
+    world.awaits_bans = false;
+    assert_true(has_contact_after(0));
+    assert_true(world.nodes[0].is_current);
+}
+
 static void a_node_does_not_wait_for_peers_that_are_down(void **state)
 {
     (void)state;
@@ -88,6 +102,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_node_waits_for_each_peer_that_it_can_reach, begin, end),
+        cmocka_unit_test_setup_teardown(a_node_waits_for_the_bans_of_its_peers, begin, end),
         cmocka_unit_test_setup_teardown(a_node_does_not_wait_for_peers_that_are_down, begin, end),
         cmocka_unit_test_setup_teardown(a_node_gives_up_on_calls_without_a_result, begin, end),
         cmocka_unit_test_setup_teardown(a_node_that_has_one_answer_gives_up_sooner, begin, end),

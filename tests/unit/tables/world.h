@@ -42,7 +42,7 @@ struct world_node {
 static struct world {
     struct world_node nodes[WORLD_NODES];
     uint64_t links[WORLD_NODES][WORLD_NODES]; /* since when; 0: down */
-    bool is_relinking, is_dialing;
+    bool is_relinking, is_dialing, awaits_bans;
     bool had_members;
     bool needs_records; /* the nodes check clients against the shared records */
     uint64_t now_ms, stamp;
@@ -178,8 +178,9 @@ static inline struct tables *world_see(int i)
             links[count++] =
                 (struct tables_link){world.nodes[k].name, world.links[i][k], world.links[i][k] != 0,
                                      !world.links[i][k] && world.is_relinking};
-    tables_see(n->engine, &(struct tables_view){world.now_ms, world.now_ms - n->started_ms, world.now_ms,
-                                                true, count, links, count, world.is_dialing, false});
+    tables_see(n->engine,
+               &(struct tables_view){world.now_ms, world.now_ms - n->started_ms, world.now_ms, true, count,
+                                     links, count, world.is_dialing, false, world.awaits_bans});
     return n->engine;
 }
 
