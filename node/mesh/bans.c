@@ -66,6 +66,6 @@ bool bans_on_frame(struct mesh *m, struct peer *p, struct bytes body)
             return false;
     }
     mesh_mail(m, 0, &(struct mail){.kind = MAIL_BANS, .arg = ban_mail_for_shard(m->node, body)});
-    p->has_sent_bans |= b.n < BANS_PIECE_MAX;
+    p->has_sent_bans |= !b.is_change && b.n < BANS_PIECE_MAX;
     return true;
 }

@@ -20,7 +20,7 @@ static void peer_info(const struct mesh *m, const struct peer *p, struct mesh_pe
     out->version = p->version;
     out->features = p->features;
     out->transfers = p->transfers_heard;
-    out->awaits_bans = p->wire && (p->features & RPC_FEATURE_BANS) && !p->has_sent_bans;
+    out->awaits_bans = (p->features & RPC_FEATURE_BANS) && !p->has_sent_bans;
     out->routes = p->take.count;
     out->routes_complete = p->take.is_complete;
     out->routes_acked = p->feed.acked;

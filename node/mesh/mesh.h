@@ -179,7 +179,7 @@ struct mesh_peer_info {
     uint64_t features;
     uint64_t routes; /* of the peer, here */
     bool routes_complete;
-    bool awaits_bans;      /* it is linked, and its bans are still to come */
+    bool awaits_bans;      /* it has been linked, and its list of bans has not come */
     uint8_t transfers;     /* enum mesh_transfer, as last heard */
     uint64_t routes_acked; /* of our changes, by the peer */
     uint64_t ring_bytes;

@@ -88,6 +88,8 @@ void tables_peers_see(struct tables *t, const struct tables_view *view)
         p->linked_ms = link ? link->since_ms : 0;
         p->is_linked = link && link->is_linked;
         p->is_relinking = link && link->is_relinking;
+        if (link)
+            p->awaits_bans = link->awaits_bans;
         if (!p->is_linked && !p->is_relinking)
             outbox_drop(p);
         if (!link && !p->request)

@@ -100,10 +100,15 @@ void startup_on_answer(struct tables_peer *p, const json_t *answer, enum identit
         startup_fill_begin(t);
 }
 
+static bool is_whole(const struct tables_peer *p)
+{
+    return p->is_fetched && !p->is_newcomer && !p->awaits_bans;
+}
+
 bool tables_has_all_of(const struct tables *t, const char *node)
 {
     const struct tables_peer *p = tables_peer_find(t, node);
-    return p && p->is_fetched && !p->is_newcomer;
+    return p && is_whole(p);
 }
 
 /* The peers' answers so far. */
@@ -115,7 +120,7 @@ struct census {
     bool has_unheard;   /* a peer's records are not fetched, and it has not failed */
     bool has_unasked;   /* the first answer of such a peer is still to come */
     bool has_fetched;
-    bool has_fetched_member; /* from a peer that is no newcomer */
+    bool has_fetched_member; /* records and bans, from a peer that is no newcomer */
 };
 
 static struct census census_take(const struct tables *t)
@@ -125,7 +130,7 @@ static struct census census_take(const struct tables *t)
         const struct tables_peer *p = tables_peer_of(l);
         const uint32_t refusals = p->is_silent ? 0 : p->failures;
         c.has_fetched |= p->is_fetched;
-        c.has_fetched_member |= p->is_fetched && !p->is_newcomer;
+        c.has_fetched_member |= is_whole(p);
         if (!p->is_linked)
             continue;
         c.linked++;

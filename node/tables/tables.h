@@ -93,6 +93,7 @@ struct tables_link {
     uint64_t since_ms; /* identifies the link */
     bool is_linked;
     bool is_relinking; /* the link has just broken, and will probably be back */
+    bool awaits_bans;  /* the peer's list of bans has not come */
 };
 
 struct tables_view {

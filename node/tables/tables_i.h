@@ -23,7 +23,7 @@ struct tables_peer {
     struct tables *tables;
     char name[TABLES_NAME_MAX];
     uint64_t linked_ms;
-    bool is_linked, is_relinking;
+    bool is_linked, is_relinking, awaits_bans;
     bool is_legacy;  /* the peer has refused this release's request over this link */
     bool is_met;     /* the peer has named its cluster over this link */
     bool is_of_home; /* its last answer named this node's cluster */

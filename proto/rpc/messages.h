@@ -280,6 +280,7 @@ struct rpc_ban {
 struct rpc_bans {
     struct rpc_ban *items;
     uint32_t n;
+    bool is_change;
 };
 void rpc_bans_put(struct rpc_buf *b, const struct rpc_bans *m);
 bool rpc_bans_read(struct rpc_bans *m, struct bytes body, struct rpc_arena *a);

@@ -30,6 +30,7 @@ void rpc_bans_put(struct rpc_buf *b, const struct rpc_bans *m)
     }
     p.items = list;
     p.n_items = m->n;
+    p.is_change = m->is_change;
     rpc_pack(b, &p.base);
     free(items);
     free(list);
@@ -58,7 +59,7 @@ bool rpc_bans_read(struct rpc_bans *m, struct bytes body, struct rpc_arena *a)
     const Covey__Rpc__Bans *p = rpc_unpack(&covey__rpc__bans__descriptor, body, a);
     if (!p)
         return false;
-    *m = (struct rpc_bans){.n = (uint32_t)p->n_items};
+    *m = (struct rpc_bans){.n = (uint32_t)p->n_items, .is_change = p->is_change};
     m->items = rpc_arena_take(a, p->n_items * sizeof *m->items);
     for (uint32_t i = 0; m->items && i < m->n; i++) {
         if (!ban_read(&m->items[i], p->items[i]))

@@ -61,10 +61,11 @@ static void view_give(struct replica *r)
     bool awaits_bans = bans_are_pending(r->env->conf.node); /* read after the info, so that none is missed */
     for (uint32_t i = 0; i < info.peers_n; i++) {
         const struct mesh_peer_info *p = &info.peers[i];
-        awaits_bans |= p->awaits_bans;
+        awaits_bans |= p->is_linked && p->awaits_bans;
         const bool is_recent = llabs((long long)(wall_ms() - p->linked_since_ms)) < RELINK_MS;
         links[i] = (struct tables_link){p->member.name, p->linked_since_ms, p->is_linked,
-                                        !p->is_linked && p->member.state != MEMBER_LEFT && is_recent};
+                                        !p->is_linked && p->member.state != MEMBER_LEFT && is_recent,
+                                        p->awaits_bans};
     }
     const bool has_unresolved_seed = stats.seeds > info.seeds_n;
     const uint32_t expected = seeds > info.peers_n ? seeds : info.peers_n;

@@ -42,7 +42,6 @@ struct ban_mail *ban_mail_new(struct bytes body)
 struct ban_mail *ban_mail_for_shard(const struct node *n, struct bytes body)
 {
     struct ban_mail *m = ban_mail_new(body);
-    m->is_pending = true;
     __atomic_add_fetch(&n->shards[0]->ban_changes.mails_pending, 1, __ATOMIC_SEQ_CST);
     return m;
 }
@@ -112,7 +111,7 @@ static void cluster_tell(struct shard *sh, struct rpc_ban b)
     if (!sh->node->conf.is_clustered)
         return;
     times_show(sh, &b);
-    rpc_bans_put(&buf, &(struct rpc_bans){.items = &b, .n = 1});
+    rpc_bans_put(&buf, &(struct rpc_bans){.items = &b, .n = 1, .is_change = true});
     tell(sh, MAIL_TO_CLUSTER, rpc_buf_bytes(&buf));
     rpc_buf_fini(&buf);
 }
@@ -199,8 +198,7 @@ void bans_arrive(struct shard *sh, struct ban_mail *mail)
         else
             bans_enforce(sh, &m);
     }
-    if (mail->is_pending)
-        __atomic_sub_fetch(&sh->node->shards[0]->ban_changes.mails_pending, 1, __ATOMIC_SEQ_CST);
+    __atomic_sub_fetch(&sh->node->shards[0]->ban_changes.mails_pending, 1, __ATOMIC_SEQ_CST);
     free(mail);
 }
 

@@ -53,7 +53,6 @@ struct ban_mail {
     struct ban_mail *next; /* while it waits */
     struct node_id to;     /* for one peer, while `life` of it lasts; zero: for all */
     uint32_t life;
-    bool is_pending;
     uint32_t n;
     uint8_t body[]; /* Bans */
 };
@@ -61,11 +60,12 @@ struct ban_mail *ban_mail_new(struct bytes body);
 /* A mail for a shard. It is pending until that shard has applied it. Both functions run on any thread. */
 struct ban_mail *ban_mail_for_shard(const struct node *n, struct bytes body);
 bool bans_are_pending(const struct node *n);
-/* Takes m. */
+/* Takes m, which is from ban_mail_for_shard(). */
 void bans_arrive(struct shard *sh, struct ban_mail *m);
+
+enum { BANS_PIECE_MAX = 500 };
 /* On shard 0: everything, tombstones too, goes to the cluster thread for the peer in arg, a struct ban_mail
  * without body, which it takes. Only the last piece has fewer than BANS_PIECE_MAX. */
-enum { BANS_PIECE_MAX = 500 };
 void bans_tell_all(struct shard *sh, void *arg);
 
 /* A node that joins a cluster brings no bans that it has made before, and no more do the nodes of a cluster

@@ -59,7 +59,7 @@ static void round_trip(void **state)
                                .stamp = 3,
                                .node = UINT64_MAX},
                               {.as = BAN_USERNAME_RE, .who = bytes_str("^a"), .stamp = 4, .is_gone = true}};
-    struct rpc_bans m = {items, 2}, out;
+    struct rpc_bans m = {.items = items, .n = 2}, out;
     rpc_bans_put(&c->buf, &m);
     assert_true(read_n(c, &out, c->buf.n));
     assert_int_equal(out.n, 2);
@@ -88,12 +88,12 @@ static void out_of_bounds(void **state)
                                   {.as = BAN_NET, .who = x, .reason = text}};
     for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         struct rpc_ban items[] = {{.as = BAN_CLIENT_ID, .who = x}, bad[i]};
-        struct rpc_bans m = {items, 2}, out;
+        struct rpc_bans m = {.items = items, .n = 2}, out;
         rpc_buf_reset(&c->buf);
         rpc_bans_put(&c->buf, &m);
         assert_false(read_n(c, &out, c->buf.n));
     }
-    struct rpc_bans none = {NULL, 0}, out;
+    struct rpc_bans none = {0}, out;
     rpc_buf_reset(&c->buf);
     rpc_bans_put(&c->buf, &none);
     assert_true(read_n(c, &out, 0) && out.n == 0);
@@ -105,7 +105,7 @@ static void many(void **state)
     struct codec *c = *state;
     enum { N = 500 };
     static struct rpc_ban items[N];
-    struct rpc_bans m = {items, N}, out;
+    struct rpc_bans m = {.items = items, .n = N}, out;
     for (unsigned i = 0; i < N; i++)
         items[i] = (struct rpc_ban){.as = BAN_CLIENT_ID, .who = bytes_str("c")};
     rpc_bans_put(&c->buf, &m);

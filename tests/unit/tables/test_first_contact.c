@@ -66,6 +66,31 @@ static void a_node_waits_for_the_bans_of_its_peers(void **state)
     assert_true(world.nodes[0].is_current);
 }
 
+static int begin_as_newcomer(void **state)
+{
+    (void)state;
+    world_begin();
+    for (int i = WORLD_NODES - 1; i >= 0; i--) {
+        world.needs_records = i == 0;
+        world_node_start(i, 1, world.now_ms);
+    }
+    return 0;
+}
+
+static void a_newcomer_still_waits_if_the_link_breaks_before_the_bans(void **state)
+{
+    (void)state;
+    world.awaits_bans = world.nodes[1].holds_bans = true;
+    hear(1);
+    world_link_set(0, 1, false);
+    world.awaits_bans = false;
+    assert_true(has_contact_after(2 * TABLES_HEAR_MS));
+    assert_false(world.nodes[0].is_current);
+    hear(2);
+    tables_poll(world_see(0));
+    assert_true(world.nodes[0].is_current);
+}
+
 static void a_node_does_not_wait_for_peers_that_are_down(void **state)
 {
     (void)state;
@@ -103,6 +128,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_node_waits_for_each_peer_that_it_can_reach, begin, end),
         cmocka_unit_test_setup_teardown(a_node_waits_for_the_bans_of_its_peers, begin, end),
+        cmocka_unit_test_setup_teardown(a_newcomer_still_waits_if_the_link_breaks_before_the_bans,
+                                        begin_as_newcomer, end),
         cmocka_unit_test_setup_teardown(a_node_does_not_wait_for_peers_that_are_down, begin, end),
         cmocka_unit_test_setup_teardown(a_node_gives_up_on_calls_without_a_result, begin, end),
         cmocka_unit_test_setup_teardown(a_node_that_has_one_answer_gives_up_sooner, begin, end),

@@ -36,6 +36,7 @@ struct world_node {
     uint64_t started_ms;
     bool is_legacy; /* refuses this release's requests, and so do its peers */
     bool is_current, has_contact;
+    bool holds_bans; /* its peers have not got its list */
     uint32_t saves;
 };
 
@@ -177,7 +178,7 @@ static inline struct tables *world_see(int i)
         if (k != i)
             links[count++] =
                 (struct tables_link){world.nodes[k].name, world.links[i][k], world.links[i][k] != 0,
-                                     !world.links[i][k] && world.is_relinking};
+                                     !world.links[i][k] && world.is_relinking, world.nodes[k].holds_bans};
     tables_see(n->engine,
                &(struct tables_view){world.now_ms, world.now_ms - n->started_ms, world.now_ms, true, count,
                                      links, count, world.is_dialing, false, world.awaits_bans});
