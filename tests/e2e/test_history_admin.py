@@ -326,6 +326,18 @@ class ThreeNodes(HistoryCase):
         until(lambda: nodes[0].log().count("fill_begun") + nodes[1].log().count("fill_begun") > fills, 30, nodes.log)
         nodes.await_state("safe")
 
+    def test_the_alarm_of_a_trimmed_history_outlasts_its_leader(self) -> None:
+        nodes = self.replicated({**UNBOUNDED, "storage.map_size": "64MB"}, disk=self.quiet_disk())
+        self.await_spread(nodes)
+        self.recording(nodes[0])
+        self.flood(nodes[0], "t/x", range(800))
+        leader = until(lambda: next((n for n in nodes if 'activated name="history_trimmed' in n.log()), None), 30, nodes.log)
+        for node in nodes:
+            if node is not leader:
+                node.kill()
+        until(lambda: "history_unavailable/plant" in leader.ask("alarms", "list"), 30, leader.log)
+        self.assertNotIn('deactivated name="history_trimmed', leader.log())
+
     def test_a_single_node_brings_its_history_into_a_cluster(self) -> None:
         nodes = Machines(3)
         self.addCleanup(nodes.remove)

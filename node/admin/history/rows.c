@@ -39,6 +39,11 @@ static void on_history(void *rows, const struct history_info *h)
     json_put(row, "trimmed", json_boolean(h->is_trimmed));
 }
 
+static void on_trimmed(void *rows, struct bytes name)
+{
+    json_put(row_get(rows, name), "trimmed", json_true());
+}
+
 static void on_reader(void *rows, const struct history_reader_info *r)
 {
     json_t *row = row_get(rows, r->name);
@@ -48,6 +53,7 @@ static void on_reader(void *rows, const struct history_reader_info *r)
 static void rows_of_shard(struct shard *sh, void *rows)
 {
     histories_each(sh, on_history, rows);
+    histories_trimmed_each(sh, on_trimmed, rows);
     history_readers_each(sh, on_reader, rows);
 }
 

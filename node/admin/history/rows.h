@@ -10,8 +10,8 @@
 
 #define HISTORY_KEY_PREFIX "histories."
 
-/* Returns {NAME: row} of the histories that this node runs or has readers of. A row of the first kind has
- * "state", an enum history_state. */
+/* Returns {NAME: row} of the histories that this node runs, has trimmed or has readers of. A row of the first
+ * kind has "state", an enum history_state. */
 json_t *history_rows_local(const struct admin_env *env);
 /* Returns {NAME: row of the API}. `parts` are the answers of the nodes with their history_rows_local(). */
 json_t *history_rows_merge(const struct admin_env *env, const json_t *parts);

@@ -70,6 +70,7 @@ void histories_fini(struct shard *sh)
     history_reads_fini(sh);
     buffer_fini(&sh->histories->topic);
     buffer_fini(&sh->histories->props);
+    free(sh->histories->trims);
     free(sh->histories);
     sh->histories = NULL;
 }

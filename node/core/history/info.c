@@ -6,7 +6,7 @@
 #include "node/core/partition/alone.h"
 #include "node/core/partition/message.h"
 
-enum { TRIMMED_MS = 60000, UNANSWERED_MS = 5000 };
+enum { UNANSWERED_MS = 5000 };
 
 bool histories_exist(const struct node *n, uint32_t shard)
 {
@@ -43,7 +43,7 @@ static struct history_info history_info_of(struct history *h)
         .oldest_ms = oldest && oldest->msg->created_ms < now_ms ? now_ms - oldest->msg->created_ms : 0,
         .position = h->committed,
         .qos = s->subs_n ? s->subs[0]->qos : 0,
-        .is_trimmed = h->trimmed_ms && s->shard->now_ms < h->trimmed_ms + TRIMMED_MS};
+        .is_trimmed = history_is_trimmed(s->shard, history_name(h))};
 }
 
 void histories_each(struct shard *sh, void (*fn)(void *ctx, const struct history_info *info), void *ctx)
@@ -72,6 +72,15 @@ void histories_each(struct shard *sh, void (*fn)(void *ctx, const struct history
                                            .age_ms_max = d->age_ms_max,
                                            .bytes_max = d->bytes_max,
                                            .qos = d->qos});
+    }
+}
+
+void histories_trimmed_each(struct shard *sh, void (*fn)(void *ctx, struct bytes name), void *ctx)
+{
+    for (uint32_t i = 0; sh->histories && i < sh->settings->histories_n; i++) {
+        const struct bytes name = bytes_str(sh->settings->histories[i].name);
+        if (history_is_trimmed(sh, name))
+            fn(ctx, name);
     }
 }
 

@@ -41,9 +41,11 @@ struct history_reader_info {
     bool is_live;         /* its last page has reached the newest message */
 };
 
-/* False: the two functions below would find nothing in that shard. Any thread. */
+/* False: the functions below would find nothing in that shard. Any thread. */
 bool histories_exist(const struct node *n, uint32_t shard);
 void histories_each(struct shard *sh, void (*fn)(void *ctx, const struct history_info *info), void *ctx);
+/* The defined histories that the shard has trimmed within the last minute, even if it no longer runs them. */
+void histories_trimmed_each(struct shard *sh, void (*fn)(void *ctx, struct bytes name), void *ctx);
 void history_readers_each(struct shard *sh, void (*fn)(void *ctx, const struct history_reader_info *info),
                           void *ctx);
 

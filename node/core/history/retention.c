@@ -5,9 +5,13 @@
 #include "node/core/partition/alone.h"
 #include "node/core/partition/state.h"
 #include "node/core/session/queue_disk.h"
+#include "proto/base/mem.h"
+
+#include <stdio.h>
 
 enum {
     RETENTION_MS = 1000,
+    TRIMMED_MS = 60000,
     EXCESS_BYTES = 256 << 10, /* a history that is so much too large does not wait for that interval */
     TURN_MESSAGES = 1000,
     TURN_BYTES = 1 << 20,
@@ -15,6 +19,34 @@ enum {
     BATCH_BYTES = 2 << 20, /* likewise, beyond what the batch records: all clients wait for a large one */
     MARGIN_BYTES_MAX = 1 << 30, /* histories leave a quarter of the store to sessions, and at most this */
 };
+
+struct history_trim {
+    char name[HISTORY_NAME_MAX + 1];
+    uint64_t until_ms;
+};
+
+bool history_is_trimmed(const struct shard *sh, struct bytes name)
+{
+    const struct histories *all = sh->histories;
+    for (uint32_t i = 0; i < all->trims_n; i++)
+        if (sh->now_ms < all->trims[i].until_ms && bytes_eq(bytes_str(all->trims[i].name), name))
+            return true;
+    return false;
+}
+
+/* Takes the first entry that has expired or has this name, or else a new one. */
+static void trim_note(struct shard *sh, struct bytes name)
+{
+    struct histories *all = sh->histories;
+    uint32_t i = 0;
+    while (i < all->trims_n && sh->now_ms < all->trims[i].until_ms &&
+           !bytes_eq(bytes_str(all->trims[i].name), name))
+        i++;
+    if (i == all->trims_n)
+        all->trims = mem_room(all->trims, all->trims_n++, &all->trims_cap, sizeof *all->trims);
+    snprintf(all->trims[i].name, sizeof all->trims[i].name, "%.*s", (int)name.n, (const char *)name.p);
+    all->trims[i].until_ms = sh->now_ms + TRIMMED_MS;
+}
 
 struct slot *history_oldest(struct history *h)
 {
@@ -51,6 +83,7 @@ static bool history_trim(struct history *h)
     struct session *s = h->session;
     struct sendq *q = s->q;
     uint64_t messages = 0, bytes = 0;
+    bool is_trimmed = false;
     for (; messages < TURN_MESSAGES && bytes < TURN_BYTES && !batch_is_full(h); messages++) {
         const struct slot *slot = history_oldest(h);
         const bool is_within_limits = slot && !h->deleter.id && q->queued_bytes <= h->stored.bytes_max &&
@@ -61,7 +94,7 @@ static bool history_trim(struct history *h)
         }
         if (is_within_limits) {
             COUNT(s->shard, HISTORY_TRIMMED);
-            h->trimmed_ms = s->shard->now_ms;
+            is_trimmed = true;
         }
         if (slot_position(slot) > h->stored.dropped)
             h->stored.dropped = slot_position(slot);
@@ -70,6 +103,8 @@ static bool history_trim(struct history *h)
         sendq_count_out(q, slot);
         sendq_done(q, q->sent++);
     }
+    if (is_trimmed)
+        trim_note(s->shard, history_name(h));
     if (messages) {
         persist_session(s);
         persist_touch(s);

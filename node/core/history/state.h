@@ -23,7 +23,6 @@ struct history {
     uint64_t unstored_bytes;
     uint64_t flush_ms;       /* when messages that nobody waits for need a commit; 0: there are none */
     uint64_t space_bytes;    /* what the store's free space allows it to have */
-    uint64_t trimmed_ms;     /* when it last dropped a message for that; 0: never */
     struct endpoint deleter; /* waits until retention has dropped all messages; id 0: nobody does */
     uint64_t batch_bytes;    /* of the messages that it has dropped in `batch` */
     uint8_t batch;           /* as in struct persist */
@@ -37,6 +36,8 @@ struct histories {
     uint64_t serial;
     uint64_t look_ms;
     bool is_retention_called;
+    struct history_trim *trims; /* see history_is_trimmed() */
+    uint32_t trims_n, trims_cap;
     struct {
         struct list held;  /* until a commit */
         struct list ready; /* for a scan */
