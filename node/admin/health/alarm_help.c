@@ -136,8 +136,8 @@ const struct alarm_help health_alarms[] = {
             LEVEL_WARNING,
             "Some persistent sessions have fewer than three up-to-date replicas, so another failure could "
             "make them unavailable. A cluster of two nodes always has this alarm.",
-            "Start or replace the nodes that `covey ctl nodes` shows as down, and stop no other node until "
-            "the alarm has ended.",
+            "Start or replace the nodes that `covey ctl nodes` shows as down. If all are up, a replica is "
+            "catching up or its store is full. Stop no other node until the alarm has ended.",
         },
     [ALARM_NO_QUORUM] =
         {

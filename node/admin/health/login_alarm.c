@@ -19,7 +19,7 @@ const struct alarm_help login_alarms[] = {
             "A login has waited for two seconds, or logins have queued for that long. The node serves the "
             "newest first, at the rate of the method that the alarm names.",
             "After many clients have reconnected at once, the alarm ends by itself. If it stays, make the "
-            "server or its query faster, raise its pool_size, or add nodes.",
+            "server or its query faster, raise its pool_size, or add nodes. Password hashing needs more CPU.",
         },
     {0},
 };
