@@ -14,7 +14,8 @@ struct admin_change {
 /* What a reload has come to. Lives until the next one. */
 struct admin_reload {
     bool is_good;
-    const char *fault; /* what is wrong, one line each: "covey.yaml:12: mqtt.max_inflght: unknown key" */
+    bool follows_cluster; /* its settings and switches are in force, even if a file has a fault */
+    const char *fault;    /* what is wrong, one line each: "covey.yaml:12: mqtt.max_inflght: unknown key" */
     const struct admin_change *changed; /* in force now */
     size_t changed_n;
     struct json_t *fields;              /* the same field by field: timeline/change_list.h */

@@ -91,6 +91,7 @@ covey_library(NAME node_app
     setting_trial.c
     tenants_loss.c
     config/settings.c
+    config/settled_file.c
   DEPS node_replication_io node_plugins_supervisor node_plugins_mosquitto node_import node_features node_admin node_rules_editor node_rules_sql node_io cluster_io node_mesh node_core node_auth storage proto_topic proto_base
   LIBS PkgConfig::YAML PkgConfig::JANSSON PkgConfig::SODIUM)
 get_property(modules GLOBAL PROPERTY COVEY_MODULES)

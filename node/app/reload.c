@@ -6,6 +6,7 @@
 #include "node/app/config/config_load.h"
 #include "node/app/config/config_show.h"
 #include "node/app/config/config_stored.h"
+#include "node/app/config/settled_file.h"
 #include "node/app/logger.h"
 #include "node/app/plugins.h"
 #include "node/app/restart_diff.h"
@@ -24,8 +25,6 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { SETTLE_MS = 20, SETTLE_TIMES_MAX = 10 };
-
 struct reload {
     const struct config *boot;
     const char *const *env;
@@ -38,6 +37,7 @@ struct reload {
     struct admin_reload result;
     struct admin_change *changed, *restart; /* of result */
     struct scrub_conf scrub;
+    bool keeps_files; /* the run uses the files as they are in force */
     bool has_changed;
     bool has_authn_server_changed, has_authz_server_changed, have_sources_changed;
     struct config_pin *pins;
@@ -122,56 +122,19 @@ static void on_live(void *ctx, const struct config_item *before, const struct co
 
 /* ---- checking ------------------------------------------------------------------------------------- */
 
-struct file {
-    char *text; /* from malloc(); NULL: there is no file */
-    size_t n;
-};
-
-static bool file_eq(const struct file *a, const struct file *b)
-{
-    return a->n == b->n && memcmp(a->text, b->text, a->n) == 0;
-}
-
-/* One that is just being written may be well formed and yet lack its end: it counts when it is the same twice
- * and its last line has ended. */
-static bool file_read(const struct reload *r, struct file *f, struct config_report *report)
-{
-    const char *name = r->boot->file;
-    struct file again = {0};
-    if (!name)
-        return true;
-    f->text = config_file_read(name, &f->n, report);
-    for (int times = 0; f->text && times < SETTLE_TIMES_MAX; times++) {
-        usleep(SETTLE_MS * 1000);
-        again.text = config_file_read(name, &again.n, report);
-        if (!again.text || file_eq(f, &again))
-            break;
-        free(f->text);
-        *f = again;
-        again.text = NULL;
-    }
-    if (f->text && again.text && (f->n == 0 || f->text[f->n - 1] != '\n'))
-        config_report_add(report, CONFIG_ERROR, name, "", "%s",
-                          f->n ? "its last line does not end: is it whole?" : "is empty");
-    else if (f->text && !again.text && !report->errors)
-        config_report_add(report, CONFIG_ERROR, name, "", "keeps changing while it is read");
-    free(again.text);
-    return !report->errors;
-}
-
-static struct config_source source_make(const struct reload *r, const struct file *f)
+static struct config_source source_make(const struct reload *r, const struct settled_file *f)
 {
     return (struct config_source){
         .file = r->boot->file,
-        .text = f->text,
-        .text_n = f->n,
+        .text = f->text ? f->text : r->now->conf->file_text,
+        .text_n = f->text ? f->n : r->now->conf->file_text_n,
         .env = r->env,
         .is_root = geteuid() == 0,
         .running = r->now->conf,
     };
 }
 
-static struct config *file_load(struct reload *r, const struct file *f, enum config_files files,
+static struct config *file_load(struct reload *r, const struct settled_file *f, enum config_files files,
                                 struct config_report *report)
 {
     struct config_source source = source_make(r, f);
@@ -201,10 +164,11 @@ static const char *fault_text(struct reload *r, const struct config_report *repo
 static struct config *conf_read(struct reload *r)
 {
     struct config_report report;
-    struct file file = {0};
+    struct settled_file file = {0};
     config_report_init(&report);
-    struct config *conf =
-        file_read(r, &file, &report) ? file_load(r, &file, CONFIG_FILES_CHECKED, &report) : NULL;
+    struct config *conf = NULL;
+    if (r->keeps_files || settled_file_read(r->boot->file, &file, &report))
+        conf = file_load(r, &file, r->keeps_files ? CONFIG_FILES_IGNORED : CONFIG_FILES_CHECKED, &report);
     if (conf) {
         restart_diff(r->boot, r->now->conf, conf, on_fixed, r);
         config_free(conf);
@@ -219,6 +183,7 @@ static struct config *conf_read(struct reload *r)
 
 /* What a configuration names, read and started but not yet in force. */
 struct fresh {
+    struct acl_source rules;
     struct acl *acl;
     struct authn_conf authn;
     struct authn_files *users;
@@ -253,19 +218,22 @@ static enum err servers_start(struct reload *r, const struct generation *g, stru
 
 static bool fresh_make(struct reload *r, const struct generation *g, struct fresh *f)
 {
-    struct acl_source rules = acl_source_of(g->conf);
     struct acl_fault fault;
     struct file_fault file = {""};
+    f->rules = acl_source_of(g->conf);
+    f->rules.keeps_text = r->keeps_files;
     f->authn = authn_conf_of(g->conf, r->log);
+    f->users = r->keeps_files ? authn_keep(r->parts.authn, &f->authn) : NULL;
     const char *loss = tenants_loss_check(r->now->conf, g->conf, NULL);
     if (loss)
         r->result.fault = config_arena_printf(r->arena, "%s\n", loss);
-    else if (acl_read(r->parts.acl_file, &rules, &f->acl, &fault) != OK)
+    else if (acl_read(r->parts.acl_file, &f->rules, &f->acl, &fault) != OK)
         r->result.fault =
-            config_arena_printf(r->arena, "%s:%u: %s\n", rules.path, (unsigned)fault.line, fault.what);
-    else if (authn_read(r->parts.authn, &f->authn, &f->users, &file) != OK)
+            config_arena_printf(r->arena, "%s:%u: %s\n", f->rules.path, (unsigned)fault.line, fault.what);
+    else if (!f->users && authn_read(r->parts.authn, &f->authn, &f->users, &file) != OK)
         r->result.fault = config_arena_printf(r->arena, "%s\n", file.text);
-    else if (io_reload_new(&f->listeners, r->parts.io, g->listeners, g->listeners_n, &file) != OK)
+    else if (io_reload_new(&f->listeners, r->parts.io, g->listeners, g->listeners_n, r->keeps_files, &file) !=
+             OK)
         r->result.fault = config_arena_printf(r->arena, "%s\n", file.text);
     else if (servers_start(r, g, f) != OK)
         r->result.fault = "authentication.http, authorization.http: there are no threads to be had\n";
@@ -297,11 +265,10 @@ static void past_sweep(struct reload *r)
  * last: their chains name methods that must be there. */
 static void fresh_set(struct reload *r, const struct config *conf, struct fresh *f)
 {
-    struct acl_source rules = acl_source_of(conf);
     plugins_follow(r->parts.supervisor, conf);
     if (f->authz_server)
         authz_server_set(r->parts.authz, f->authz_server);
-    acl_set(r->parts.acl_file, &rules, f->acl);
+    acl_set(r->parts.acl_file, &f->rules, f->acl);
     if (r->has_authz_server_changed && !f->authz_server)
         authz_server_set(r->parts.authz, NULL);
     authn_set(r->parts.authn, &f->authn, f->users);
@@ -373,6 +340,8 @@ static bool conf_take(struct reload *r, struct config *conf)
     struct generation *g = is_other ? generation_new(r->boot, r->listener_names, conf, conf) : r->now;
     if (!is_other)
         config_free(conf);
+    if (!is_other && r->keeps_files)
+        return true;
     if (!fresh_make(r, g, &fresh)) {
         fresh_drop(&fresh);
         if (is_other)
@@ -386,16 +355,29 @@ static bool conf_take(struct reload *r, struct config *conf)
     return true;
 }
 
+static bool reload_try(struct reload *r, bool keeps_files)
+{
+    r->keeps_files = keeps_files;
+    r->result.fault = NULL;
+    struct config *conf = conf_read(r);
+    if (conf && conf_take(r, conf))
+        return true;
+    r->pins_n = r->result.changed_n = r->result.restart_n = 0;
+    json_array_clear(r->result.fields);
+    return false;
+}
+
 const struct admin_reload *reload_run(struct reload *r, const json_t *stored)
 {
     struct config_arena *before;
     result_begin(r, &before);
     r->stored = stored;
-    struct config *conf = conf_read(r);
-    r->result.is_good = conf && conf_take(r, conf);
+    r->result.is_good = r->result.follows_cluster = reload_try(r, false);
     if (!r->result.is_good) {
-        r->result.changed_n = r->result.restart_n = 0;
-        json_array_clear(r->result.fields);
+        const char *fault = r->result.fault;
+        r->result.follows_cluster = reload_try(r, true);
+        r->result.fault = fault;
+        r->result.restart_n = 0;
     }
     settings_show(r);
     config_arena_free(before);
@@ -419,10 +401,10 @@ static const char *fault_find(const struct reload *r, const struct config *conf,
 char *reload_check(struct reload *r, const json_t *stored, const char *key)
 {
     struct config_report report;
-    struct file file = {0};
+    struct settled_file file = {0};
     struct config *conf = NULL;
     config_report_init(&report);
-    if (file_read(r, &file, &report)) {
+    if (settled_file_read(r->boot->file, &file, &report)) {
         struct config_source source = source_make(r, &file);
         source.stored = stored;
         source.tried_key = key;

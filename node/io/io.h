@@ -121,11 +121,11 @@ void io_listeners_tend(struct io *io);
  * the others only those count that there are, and their addresses stay. ERR_INVALID: certificates cannot be
  * used, logged, *fault says why, nothing has changed. What confs point at outlives every connection of them,
  * see io_settings_used(). Calls of io_reload_*() come from one thread, while the io runs.
- */
+ * With keeps_certs, only dynamic listeners load their certificates again. */
 struct io_reload;
 struct file_fault;
 MUST_USE enum err io_reload_new(struct io_reload **out, struct io *io, const struct io_listener_conf *confs,
-                                uint32_t n, struct file_fault *fault);
+                                uint32_t n, bool keeps_certs, struct file_fault *fault);
 /* New connections get them. Frees r. */
 void io_reload_apply(struct io_reload *r);
 void io_reload_free(struct io_reload *r); /* instead; NULL is fine */

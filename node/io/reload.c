@@ -12,7 +12,7 @@
 struct change {
     struct listener *listener;
     struct listener_conf *conf; /* NULL: the listener is new */
-    SSL_CTX *ctx;               /* of listeners with TLS */
+    SSL_CTX *ctx;               /* of listeners with TLS; NULL: as before */
 };
 
 struct io_reload {
@@ -22,7 +22,7 @@ struct io_reload {
 };
 
 static bool change_make(struct change *c, struct io *io, const struct io_listener_conf *conf,
-                        struct file_fault *fault)
+                        bool keeps_certs, struct file_fault *fault)
 {
     struct listener *l = io_listener_find(io, conf->name);
 
@@ -38,12 +38,14 @@ static bool change_make(struct change *c, struct io *io, const struct io_listene
         c->conf->c.file = before->file;
         c->conf->c.addr = before->addr;
         c->conf->c.is_enabled = before->is_enabled;
+        if (keeps_certs)
+            return true;
     }
     return !l->certs || (c->ctx = certs_try(l->certs, &c->conf->c.tls, fault));
 }
 
 enum err io_reload_new(struct io_reload **out, struct io *io, const struct io_listener_conf *confs,
-                       uint32_t n, struct file_fault *fault)
+                       uint32_t n, bool keeps_certs, struct file_fault *fault)
 {
     struct io_reload *r = mem_zalloc(sizeof *r + n * sizeof r->changes[0]);
 
@@ -51,7 +53,7 @@ enum err io_reload_new(struct io_reload **out, struct io *io, const struct io_li
     for (uint32_t i = 0; i < n; i++) {
         if (!confs[i].is_dynamic && !io_listener_find(io, confs[i].name))
             continue;
-        if (!change_make(&r->changes[r->n++], io, &confs[i], fault)) {
+        if (!change_make(&r->changes[r->n++], io, &confs[i], keeps_certs, fault)) {
             io_reload_free(r);
             return ERR_INVALID;
         }
@@ -148,7 +150,7 @@ static void change_apply(struct io *io, struct change *c)
     const struct io_listener_conf *now = &c->conf->c;
 
     sockets_plan(io, l, &before->c, now);
-    if (c->ctx)
+    if (l->certs)
         certs_set(l->certs, &now->tls, c->ctx);
     atomic_store_explicit(&l->conf, c->conf, memory_order_release);
     before->next = l->past;

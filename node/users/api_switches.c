@@ -98,7 +98,7 @@ static bool change_answer(struct api_call *c)
     api_reply(c, 204, NULL);
     if (t->result != OK)
         api_fail(c, 503, "SERVICE_UNAVAILABLE", "It cannot be stored: %s.", err_name(t->result));
-    else if (c->env->reload && !c->env->reload->is_good)
+    else if (c->env->reload && !c->env->reload->follows_cluster)
         api_fail(c, 400, "UPDATE_FAILED", "The switch takes effect when the configuration can be read: %s",
                  c->env->reload->fault);
     else if (t->check)

@@ -144,7 +144,7 @@ void access_copy_take(struct admin_env *env, const char *member, const json_t *o
     const bool is_new = is_good && !json_equal(index, before);
     is_good = is_good && (!is_new || copy_index_write(path, index));
     /* The node has to be able to start, so a copy that it cannot use is taken back. */
-    if (is_good && is_new && admin_reload(env)->is_good)
+    if (is_good && is_new && admin_reload(env)->follows_cluster)
         LOG(env->conf.log, LOG_NOTICE, "cluster access copied from=%s keys=%zu",
             log_escape(shown, bytes_str(member)), json_object_size(index));
     else if (!is_good || (is_new && !copy_index_write(path, before)))

@@ -86,7 +86,7 @@ static const struct admin_reload *reload_with_settings(struct admin_env *env)
     json_t *pending = env->stored_settings ? setting_values_pending(env->stored_settings) : NULL;
     const struct admin_reload *r = conf->reload(conf->reload_ctx, pending);
     env->settings_fault[0] = 0;
-    if (pending && !r->is_good) {
+    if (pending && !r->follows_cluster) {
         snprintf(env->settings_fault, sizeof env->settings_fault, "%s", r->fault);
         r = conf->reload(conf->reload_ctx, NULL);
     } else if (pending && !setting_file_write(conf->data_dir, pending)) {

@@ -395,7 +395,9 @@ struct config_listener {
 struct config_item;
 
 struct config {
-    const char *file; /* NULL: defaults and environment only */
+    const char *file;      /* NULL: defaults and environment only */
+    const char *file_text; /* as it was read */
+    size_t file_text_n;
     struct config_node node;
     struct config_mqtt mqtt;
     struct config_auth auth;

@@ -58,6 +58,13 @@ out:
     return text;
 }
 
+static void file_text_take(struct config_build *b, const char *text, size_t n)
+{
+    b->conf->file_text = config_arena_dup(b->conf->arena, text, n);
+    b->conf->file_text_n = n;
+    config_yaml_read(b, text, n);
+}
+
 static void file_load(struct config_build *b)
 {
     const char *file = b->source->file, *text = b->source->text;
@@ -76,7 +83,7 @@ static void file_load(struct config_build *b)
         config_report_add(b->report, CONFIG_ERROR, file, "", "is larger than %d bytes",
                           CONFIG_FILE_BYTES_MAX);
     else if (text)
-        config_yaml_read(b, text, n);
+        file_text_take(b, text, n);
     free(owned);
 }
 

@@ -227,10 +227,21 @@ enum err acl_reload(struct acl_file *f, struct acl_fault *fault)
     return e;
 }
 
+static bool is_text_kept(const struct acl_file *f, const struct acl_source *source)
+{
+    return source->keeps_text && *f->path && strcmp(source->path, f->path) == 0;
+}
+
 enum err acl_read(struct acl_file *f, const struct acl_source *source, struct acl **out,
                   struct acl_fault *fault)
 {
     pthread_mutex_lock(&f->lock);
+    if (is_text_kept(f, source)) {
+        *out = acl_parse_joined(bytes_of(f->made, source->has_made ? f->made_n : 0), acl_text(f->acl),
+                                source->no_match, fault);
+        pthread_mutex_unlock(&f->lock);
+        return *out ? OK : ERR_INVALID;
+    }
     enum err e = file_reparse(f, source, out, fault);
     if (strcmp(source->path, f->path) == 0) {
         f->is_stale = e != OK;
@@ -244,11 +255,11 @@ void acl_set(struct acl_file *f, const struct acl_source *source, struct acl *ac
 {
     char *mine = mem_text(source->path);
     pthread_mutex_lock(&f->lock);
+    f->is_stale &= is_text_kept(f, source);
     free(f->path);
     f->path = mine;
     f->no_match = source->no_match;
     f->has_made = source->has_made;
-    f->is_stale = false;
     rules_set(f, acl);
     pthread_mutex_unlock(&f->lock);
 }

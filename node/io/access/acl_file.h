@@ -17,6 +17,7 @@ struct acl_source {
     enum acl_effect no_match;
     bool has_made;   /* rules that are made while the node runs count */
     bool denies_all; /* without a path and made rules, no_match still counts */
+    bool keeps_text; /* a file that is in force is not read again */
 };
 
 struct acl_file_conf {

@@ -81,6 +81,8 @@ bool authn_admits_strangers(const struct authn *a);
 struct authn_files;
 MUST_USE enum err authn_read(struct authn *a, const struct authn_conf *conf, struct authn_files **out,
                              struct file_fault *fault);
+/* In place of authn_read(): the files as they are in force. NULL: conf names others, or has a bad key. */
+struct authn_files *authn_keep(struct authn *a, const struct authn_conf *conf);
 void authn_set(struct authn *a, const struct authn_conf *conf, struct authn_files *files);
 /* Another server for the method http the same way, after authn_start(). *out is started, NULL: conf names
  * none. ERR_LIMIT: there are no threads to be had. authn_server_set() takes it, hook_pool_free() drops it.

@@ -178,12 +178,34 @@ static enum err jwt_read(struct authn_files *f, const struct authn_conf *conf, s
     return e == OK ? jwt_file_read(f, conf, conf->jwt.jwks_file, jwt_keys_of_jwks, told) : e;
 }
 
-enum err authn_files_read(struct authn_files **out, const struct authn_conf *conf, struct file_fault *fault)
+static struct authn_files *authn_files_new(const struct authn_conf *conf)
 {
     struct authn_files *f = mem_zalloc(sizeof *f);
     f->refs = 1;
     f->has_jwks_url = conf->jwt.jwks_url && *conf->jwt.jwks_url;
     authn_jwt_conf_copy(&f->jwt, &conf->jwt);
+    return f;
+}
+
+struct authn_files *authn_files_share(struct authn_files *old, const struct authn_conf *conf)
+{
+    const char *why;
+    struct jwt_keys *keys = authn_jwt_keys_of_text(&conf->jwt, &why);
+    if (!keys && why)
+        return NULL;
+    const bool has_key_file = *conf->jwt.secret_file || *conf->jwt.public_key_file || *conf->jwt.jwks_file;
+    struct authn_files *f = authn_files_new(conf);
+    f->base = old->base ? old->base : old;
+    __atomic_add_fetch(&f->base->sharers, 1, __ATOMIC_RELAXED);
+    f->users = old->users;
+    f->users_n = old->users_n;
+    f->jwt_keys = !keys && has_key_file ? f->base->jwt_keys : keys;
+    return f;
+}
+
+enum err authn_files_read(struct authn_files **out, const struct authn_conf *conf, struct file_fault *fault)
+{
+    struct authn_files *f = authn_files_new(conf);
     enum err e = all_users_read(f, conf, fault);
     if (e == OK)
         e = jwt_read(f, conf, fault);
@@ -209,8 +231,10 @@ bool authn_files_judge(const struct authn_conf *conf, struct file_fault *fault)
     return true;
 }
 
-void authn_files_free(struct authn_files *f)
+static void base_release(struct authn_files *f)
 {
+    if (__atomic_fetch_sub(&f->sharers, 1, __ATOMIC_ACQ_REL))
+        return;
     for (uint32_t i = 0; i < f->users_n; i++) {
         users_fini(&f->users[i].users);
         free(f->users[i].path);
@@ -220,4 +244,16 @@ void authn_files_free(struct authn_files *f)
     jwt_keys_free(f->jwt_keys);
     authn_jwt_conf_fini(&f->jwt);
     free(f);
+}
+
+void authn_files_free(struct authn_files *f)
+{
+    struct authn_files *base = f->base ? f->base : f;
+    if (f != base) {
+        if (f->jwt_keys != base->jwt_keys)
+            jwt_keys_free(f->jwt_keys);
+        authn_jwt_conf_fini(&f->jwt);
+        free(f);
+    }
+    base_release(base);
 }

@@ -19,7 +19,9 @@ struct authn_users {
 };
 
 struct authn_files {
-    uint32_t refs; /* under the owner's lock */
+    uint32_t refs;            /* under the owner's lock */
+    struct authn_files *base; /* owns `users`, and the keys of a file; NULL: this one does */
+    uint32_t sharers;         /* that have this one as their base; atomic */
     uint32_t users_n;
     struct authn_users *users;
     struct jwt_keys *jwt_keys; /* NULL: none */
@@ -30,6 +32,8 @@ struct authn_files {
 /* ERR_INVALID: logged, and *fault says why (NULL: nobody asks). */
 MUST_USE enum err authn_files_read(struct authn_files **out, const struct authn_conf *conf,
                                    struct file_fault *fault);
+/* Shares what `old` has read of the same files, under the token settings of conf. NULL: its key is bad. */
+struct authn_files *authn_files_share(struct authn_files *old, const struct authn_conf *conf);
 /* Could they be read? Answers false with the reason in *fault; logs nothing. After true it may have a
  * warning. */
 bool authn_files_judge(const struct authn_conf *conf, struct file_fault *fault);

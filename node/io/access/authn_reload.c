@@ -71,6 +71,26 @@ enum err authn_read(struct authn *a, const struct authn_conf *conf, struct authn
     return e;
 }
 
+static bool names_are_equal(const char *const *a, const char *const *b, size_t n)
+{
+    while (n && strcmp(a[n - 1], b[n - 1]) == 0)
+        n--;
+    return n == 0;
+}
+
+struct authn_files *authn_keep(struct authn *a, const struct authn_conf *conf)
+{
+    const struct authn_conf *old = &a->conf;
+    const bool has_same_files =
+        old->password_files_n == conf->password_files_n && old->own_files_n == conf->own_files_n &&
+        names_are_equal(old->password_files, conf->password_files, conf->password_files_n) &&
+        names_are_equal(old->own_files, conf->own_files, conf->own_files_n) &&
+        strcmp(old->jwt.secret_file, conf->jwt.secret_file) == 0 &&
+        strcmp(old->jwt.public_key_file, conf->jwt.public_key_file) == 0 &&
+        strcmp(old->jwt.jwks_file, conf->jwt.jwks_file) == 0;
+    return has_same_files ? authn_files_share(a->files, conf) : NULL;
+}
+
 void authn_set(struct authn *a, const struct authn_conf *conf, struct authn_files *files)
 {
     jwks_set(a->jwks, &conf->jwt);

@@ -179,14 +179,16 @@ SSL_CTX *certs_try(struct certs *c, const struct io_tls_conf *conf, struct file_
 
 void certs_set(struct certs *c, const struct io_tls_conf *conf, SSL_CTX *ctx)
 {
-    SSL_CTX *old;
+    SSL_CTX *old = NULL;
 
     pthread_mutex_lock(&c->lock);
-    old = c->ctx;
-    c->ctx = ctx;
     c->conf = conf;
-    c->is_stale = false;
-    marks_read(c, c->marks);
+    if (ctx) {
+        old = c->ctx;
+        c->ctx = ctx;
+        c->is_stale = false;
+        marks_read(c, c->marks);
+    }
     pthread_mutex_unlock(&c->lock);
     SSL_CTX_free(old);
 }

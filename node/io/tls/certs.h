@@ -33,7 +33,8 @@ SSL_CTX *certs_ref(struct certs *c, struct io_cert_names *names);
 /* What a listener with this configuration would use; NULL: its files cannot be used, logged, and *fault says
  * why. Any thread. */
 SSL_CTX *certs_try(struct certs *c, const struct io_tls_conf *conf, struct file_fault *fault);
-/* New connections get ctx, of certs_try(), which c takes. conf outlives c or the next certs_set(). */
+/* New connections get ctx, of certs_try(), which c takes; NULL: the one in use stays. conf outlives c or the
+ * next certs_set(). */
 void certs_set(struct certs *c, const struct io_tls_conf *conf, SSL_CTX *ctx);
 /* Looks at the files. Any thread. */
 void certs_check(struct certs *c);
