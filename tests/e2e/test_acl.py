@@ -291,6 +291,13 @@ class Files(Acl):
         self.reload(node)
         client.publish("t", qos=1, expect=(NOT_AUTHORIZED,))
 
+    def test_an_emptied_file_is_a_warning_of_the_check(self) -> None:
+        node = self.guarded("deny all all t\n")
+        for text, is_empty in (("", True), (" \r\n", True), ("# no entries\n", False)):
+            self.rules(node, text)
+            told = node.cli("check-config")
+            self.assertEqual((told.returncode, "is empty" in told.stdout + told.stderr), (0, is_empty), told)
+
     def test_a_failed_reload_is_an_alarm(self):
         node = self.guarded("allow all all t\n")
 

@@ -75,14 +75,16 @@ static void rules_judge(const struct judge *j)
     if (!*file)
         return;
     struct acl *a = acl_file_judge(file, &why);
+    const enum config_severity severity = a ? CONFIG_WARNING : CONFIG_ERROR;
     if (a) {
         rules_listeners_judge(j, a);
         rules_padding_judge(j, a);
         acl_unref(a);
-        return;
     }
+    if (severity == CONFIG_WARNING && !*why.what)
+        return;
     file_fault_set(&fault, file, why.line, why.what);
-    say(j, CONFIG_ERROR, "authorization.file", &fault);
+    say(j, severity, "authorization.file", &fault);
 }
 
 static void users_judge(const struct judge *j, const char *key, const struct authn_conf *conf)

@@ -59,11 +59,27 @@ static enum err file_parse(struct log_sink *log, const struct acl_source *source
     return ERR_INVALID;
 }
 
+static bool is_blank(struct bytes text)
+{
+    uint32_t i = 0;
+    while (i < text.n && isspace(text.p[i]))
+        i++;
+    return i == text.n;
+}
+
+static void empty_fault_set(struct acl_fault *fault)
+{
+    snprintf(fault->what, sizeof fault->what,
+             "is empty; if it is to have no entries, write a line with # into it");
+}
+
 struct acl *acl_file_judge(const char *path, struct acl_fault *fault)
 {
     struct acl *a = NULL;
     struct acl_source source = {.path = path};
-    return file_parse(NULL, &source, bytes_of("", 0), &a, fault) == OK ? a : NULL;
+    if (file_parse(NULL, &source, bytes_of("", 0), &a, fault) == OK && a && is_blank(acl_text(a)))
+        empty_fault_set(fault);
+    return a;
 }
 
 static void loaded_log(const struct acl_file *f)
@@ -181,14 +197,6 @@ static void rules_set(struct acl_file *f, struct acl *a)
         loaded_log(f);
 }
 
-static bool is_blank(struct bytes text)
-{
-    uint32_t i = 0;
-    while (i < text.n && isspace(text.p[i]))
-        i++;
-    return i == text.n;
-}
-
 /* Like file_parse(), but refuses a file that has become empty: an editor or a copy may be writing it. Call
  * under the lock. */
 static enum err file_reparse(const struct acl_file *f, const struct acl_source *source, struct acl **out,
@@ -199,8 +207,7 @@ static enum err file_reparse(const struct acl_file *f, const struct acl_source *
         return e;
     acl_unref(*out);
     *out = NULL;
-    snprintf(fault->what, sizeof fault->what,
-             "is empty; if it is to have no entries, write a line with # into it");
+    empty_fault_set(fault);
     LOG(f->log, LOG_ERROR, "acl file not usable file=\"%s\" line=0 what=\"%s\"", source->path, fault->what);
     return ERR_INVALID;
 }

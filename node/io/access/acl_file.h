@@ -35,7 +35,8 @@ void acl_file_start(struct acl_file *f, uint32_t shards,
 /* The rules in force, a reference; NULL: there is no file. Any thread. */
 struct acl *acl_file_acl(struct acl_file *f);
 
-/* The rules of this file, the caller's reference; NULL: it cannot be used, *fault says why. Logs nothing. */
+/* The rules of this file, the caller's reference; NULL: it cannot be used, *fault says why. With rules,
+ * *fault may have a warning. Logs nothing. */
 struct acl *acl_file_judge(const char *path, struct acl_fault *fault);
 
 /* Reads the file again. After an error, which is logged and told in *fault, what was read before stays in
