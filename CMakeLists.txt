@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(covey VERSION 0.4.0 LANGUAGES C DESCRIPTION "A clustered MQTT broker")
+project(covey VERSION 0.5.0 LANGUAGES C DESCRIPTION "A clustered MQTT broker")
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(GNUInstallDirs)

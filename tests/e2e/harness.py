@@ -36,7 +36,7 @@ import mqttlib  # noqa: E402
 import wire  # noqa: E402
 from broker import Port, is_mosquitto, to_yaml  # noqa: E402,F401
 from observers import Output, Stopwatch  # noqa: E402,F401
-from programs import LAST_RELEASE, RELEASE, RELEASE_0_2_0, program, released, variant  # noqa: E402,F401
+from programs import LAST_RELEASE, RELEASE, RELEASE_0_2_0, RELEASE_0_3_0, program, released, variant  # noqa: E402,F401
 from programs import release_build, release_program, using_release_build  # noqa: E402,F401
 from sanitizers import is_sanitized  # noqa: E402
 

@@ -16,7 +16,8 @@ from sanitizers import is_sanitized
 T = TypeVar("T")
 RELEASE = "53528f7a"        # 0.1.0, the last one without replicated sessions
 RELEASE_0_2_0 = "67ffc49d"  # the last one without blobs, pieces, a journal and cluster settings
-LAST_RELEASE = "a666f9dc"   # 0.3.0
+RELEASE_0_3_0 = "a666f9dc"  # the last one without histories, tenants, repairs and the file of the journal
+LAST_RELEASE = "42e3c245"   # 0.4.0
 
 
 def program():

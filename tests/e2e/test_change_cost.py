@@ -7,7 +7,7 @@ from typing import Any
 
 from api import Answer, Api
 from bridging import BridgeCase
-from harness import LAST_RELEASE, Node, Raw, certs, released, scratch, tls_context, until
+from harness import RELEASE_0_3_0, Node, Raw, certs, released, scratch, tls_context, until
 from test_cluster_sections import MASK, SectionCase, pem, tls
 from test_ctl_listings import at_terminal
 from user_sources import Keys
@@ -385,9 +385,9 @@ class ThreeNodes(CostCase):
         self.ctl(hub, "listeners", "start", "tcp:default")
         self.assertEqual(self.take(there).topic, "up/a")
 
-    def test_beside_a_node_of_the_last_release(self) -> None:
+    def test_beside_a_node_of_0_3_0(self) -> None:
         nodes = self.cluster(2, start=False)
-        nodes[0].program = released(LAST_RELEASE)
+        nodes[0].program = released(RELEASE_0_3_0)
         nodes.start()
         self.assertEqual(self.ctl(nodes[1], "config", "set", "shared_groups", EXAMPLE), "ok\n")
         self.ctl(nodes[1], "config", "set", "bridges.up", json.dumps(bridge(1, out=["former/#"])))

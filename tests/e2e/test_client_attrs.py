@@ -9,7 +9,7 @@ from broker import Port
 from harness import Case, Node, Raw, scratch, until
 from hook_server import Server
 from partitions import STORED
-from programs import LAST_RELEASE, released
+from programs import RELEASE_0_3_0, released
 from test_identity import IdentityCase
 from test_jwt import SECRET, JwtCase, openssl
 from test_partitions_verdicts import VerdictCase, acl_file
@@ -245,7 +245,7 @@ class ThreeNodes(VerdictCase):
 class Upgrades(VerdictCase):
     def test_clients_wait_until_the_last_node_is_upgraded(self) -> None:
         nodes = self.cluster(2, start=False)
-        nodes[1].program = released(LAST_RELEASE)
+        nodes[1].program = released(RELEASE_0_3_0)
         nodes.start()
         until(lambda: "upgrade it first" in nodes[0].ask("config", "set", ATTRS, "{tenant: acme}", "--dry-run"), 30, nodes.log)
         self.assertIn("upgrade it first", nodes[0].ask("acl", "add", "allow", "all", "all", "${client_attrs.site}/#"))
@@ -268,7 +268,7 @@ class Upgrades(VerdictCase):
         device = self.stored(nodes[0], "dev")
         device.subscribe("t", qos=1)
         device.disconnect()
-        self.run_as(nodes[2], released(LAST_RELEASE))
+        self.run_as(nodes[2], released(RELEASE_0_3_0))
         until(lambda: "release without histories and client attributes" in nodes.log(), 30, nodes.log)
         self.assertNotEqual(self.connected(nodes[2], connect={"expect": None}).connack.reason, 0)
         self.connected(nodes[0], timeout=30).publish("t", qos=1)
@@ -287,15 +287,15 @@ class Upgrades(VerdictCase):
         device.subscribe("t", qos=1)
         device.disconnect()
         self.connected(node).publish("t", qos=1)
-        self.run_as(node, released(LAST_RELEASE)).ask("reload")
+        self.run_as(node, released(RELEASE_0_3_0)).ask("reload")
         self.assertNotEqual(self.connected(node, connect={"expect": None}).connack.reason, 0)
         self.stored(self.run_as(node, None), "dev").recv_publish("t")
         node.ask("config", "unset", ATTRS)
-        self.connected(self.run_as(node, released(LAST_RELEASE)))
+        self.connected(self.run_as(node, released(RELEASE_0_3_0)))
 
     def test_a_tenant_does_not_inherit_a_released_session_with_its_prefix(self) -> None:
         node = self.node(start=False)
-        node.program = released(LAST_RELEASE)
+        node.program = released(RELEASE_0_3_0)
         self.stored(node.start(), "$tenant/acme/dev").subscribe("#", qos=1)
         node.stop()
         node.program = None

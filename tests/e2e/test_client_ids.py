@@ -5,7 +5,7 @@ from typing import Any
 
 from harness import Node, Raw, tls_context, wire
 from partitions import STORED
-from programs import LAST_RELEASE, released
+from programs import RELEASE_0_3_0, released
 from test_identity import IdentityCase
 from test_import_closed import Written
 from test_import_logins import ADVICE, PORTS, SECRET, token, who
@@ -102,11 +102,11 @@ class ThreeNodes(VerdictCase):
         self.assertTrue(may(stored(nodes[1], "same", names[0]), "dev/same/x"))
         echoes(seconds[0], names[0])
 
-    def test_a_leader_of_the_last_release_sees_only_the_new_id(self) -> None:
+    def test_a_leader_of_0_3_0_sees_only_the_new_id(self) -> None:
         self.needs_covey()
         nodes = self.cluster(3, each={0: {KEY: True}}, start=False)
         for n in (1, 2):
-            nodes[n].program = released(LAST_RELEASE)
+            nodes[n].program = released(RELEASE_0_3_0)
         self.await_spread(nodes.start())
         for name in IDS[:12]:
             for props in (STORED, ()):

@@ -9,7 +9,7 @@ from typing import Any
 
 import netns
 from api import PASSWORD, cheap_hash
-from harness import LAST_RELEASE, Node, certs, released, scratch, tls_context, until
+from harness import RELEASE_0_3_0, Node, certs, released, scratch, tls_context, until
 from machines import Machines
 from test_cluster_settings import write
 from test_cluster_token import SERVER_UNAVAILABLE, TokenCase
@@ -116,11 +116,11 @@ class Access(TokenCase):
         self.ctl(first, "reload")
         self.admitted(new, "device")
 
-    def test_a_member_of_the_last_release_gives_no_copy(self) -> None:
+    def test_a_member_of_0_3_0_gives_no_copy(self) -> None:
         machines = self.machines(2, each={0: {"authorization.file": write(os.path.join(scratch(), "acl"), ACL)}})
         old, new = machines.nodes
         old.kill()
-        old.program = released(LAST_RELEASE)
+        old.program = released(RELEASE_0_3_0)
         old.configure({**old.settings, "node.data_dir": os.path.join(old.dir, "released"), "node.ctl_socket": f"{old.data}/ctl.sock"})
         old.start()
         self.assertIn("agrees with the members in authorization.file.", machines.join(1, machines.init()))
@@ -136,7 +136,7 @@ class Drift(TokenCase):
         hides = {"sys_topics.sys_event_messages.client_subscribed": True}
         nodes = self.cluster(3, start=False, each={0: {"user_sources": source(1), "journal.enable": False, **hides},
                                                    1: {"user_sources": source(2), **hides}})
-        nodes[2].program = released(LAST_RELEASE)
+        nodes[2].program = released(RELEASE_0_3_0)
         nodes.start()
         self.assertEqual([self.ctl(node, "config", "diff") for node in nodes], [""] * 3)
         nodes[1].configure({**nodes[1].settings, "user_sources": None, **dict.fromkeys(hides)})

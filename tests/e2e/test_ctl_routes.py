@@ -10,7 +10,7 @@ import sys
 from api import cheap_hash
 from cluster import Cluster, ClusterCase
 from ctl_output import SETTINGS, await_slow
-from harness import LAST_RELEASE, RELEASE_0_2_0, ROOT, Case, Node, released
+from harness import RELEASE_0_2_0, RELEASE_0_3_0, ROOT, Case, Node, released
 
 sys.path.append(os.path.join(ROOT, "tests", "operator"))
 import inventory  # noqa: E402
@@ -190,7 +190,7 @@ class WithEarlierReleases(ClusterCase):
         self.needs_covey()
         nodes = self.cluster(3, start=False)
         new, last, older = nodes
-        last.program, older.program = released(LAST_RELEASE), released(RELEASE_0_2_0)
+        last.program, older.program = released(RELEASE_0_3_0), released(RELEASE_0_2_0)
         nodes.start()
         for asked, other in ((new, older), (last, new)):
             client = self.connected(other, "c")

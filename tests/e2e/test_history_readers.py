@@ -8,7 +8,7 @@ from cluster import Cluster
 from harness import Node, Raw, scratch, until, wire
 from hook_server import Asked
 from partitions import Device, PartitionCase, local_sessions, run
-from programs import LAST_RELEASE, released
+from programs import RELEASE_0_3_0, released
 
 ALL = "$history/all/t/#"
 DEFINED: dict[str, object] = {"histories.h.topic": "t/#"}
@@ -284,7 +284,7 @@ class TestThreeNodes(ReaderCase):
 
     def test_a_history_waits_for_the_last_upgrade_and_keeps_older_nodes_out(self) -> None:
         nodes = self.cluster(2, start=False)
-        nodes[0].program = released(LAST_RELEASE)
+        nodes[0].program = released(RELEASE_0_3_0)
         nodes.start()
         nodes.await_state("degraded")
         nodes[1].configure({**nodes[1].settings, **DEFINED})
@@ -297,11 +297,11 @@ class TestThreeNodes(ReaderCase):
         self.publisher(nodes[0]).publish("t/a", b"recorded", 1)
         self.assertEqual(payloads(self.reader(nodes[1]), 1), [b"recorded"])
         older = self.cluster(1, {"node.name": "covey@older", "cluster.static.seeds": nodes.addresses[1], "cluster.expect": 3}, start=False)[0]
-        older.program = released(LAST_RELEASE)
+        older.program = released(RELEASE_0_3_0)
         older.spawn()
         self.logged(nodes[1], "it runs a release without histories")
         nodes[0].stop()
-        nodes[0].program = released(LAST_RELEASE)
+        nodes[0].program = released(RELEASE_0_3_0)
         nodes[0].configure({**nodes[0].settings, **dict.fromkeys(DEFINED)})
         nodes[0].spawn()
         until(lambda: "it runs a release without histories" in nodes[1].ask("alarms"), 60, lambda: nodes[1].ask("alarms"))

@@ -12,7 +12,7 @@ import backups
 import journal_file
 from harness import Node, scratch, series_size, until, wire
 from partitions import PartitionCase
-from programs import LAST_RELEASE, released
+from programs import RELEASE_0_3_0, released
 
 SESSIONS = [f"away{i}" for i in range(8)]
 EXT4_IOC_SHUTDOWN, NOLOGFLUSH = 0x8004587D, 2
@@ -88,7 +88,7 @@ class JournalFile(PartitionCase):
 
     def test_a_cluster_uses_the_file_only_when_all_members_can_read_it(self) -> None:
         nodes = self.cluster(3, {"cluster.without_majority": "refuse", "mqtt.max_mqueue_len": 100000}, start=False)
-        new, old = nodes[0].program, released(LAST_RELEASE)
+        new, old = nodes[0].program, released(RELEASE_0_3_0)
         nodes[2].program = old
         nodes.start().await_state("safe")
         self.sessions_make(nodes[1])

@@ -6,7 +6,7 @@ from typing import Any
 
 from api import Api
 from cluster import Cluster
-from harness import LAST_RELEASE, Node, released, until
+from harness import RELEASE_0_3_0, Node, released, until
 from test_cluster_sections import DENIED, WAIT, SectionCase
 
 LAB = "listeners.tcp.lab"
@@ -144,11 +144,11 @@ class Stops(ListenerCase):
         until(lambda: self.statuses(nodes[1], "listeners.ws.default.stopped") == ["in_force"] * 2, WAIT, nodes.log)
         self.assertEqual([(member.accepts(member.port), member.accepts(member.ws_port)) for member in nodes], [(True, False)] * 2)
 
-    def test_a_node_of_the_last_release_admits_nobody_at_a_stopped_listener(self) -> None:
+    def test_a_node_of_0_3_0_admits_nobody_at_a_stopped_listener(self) -> None:
         port = self.http_port()
         nodes = self.cluster(2, each={0: {"dashboard.listeners.http.enable": True, "dashboard.listeners.http.bind": f"127.0.0.1:{port}"}}, start=False)
         new, last = nodes
-        last.program = released(LAST_RELEASE)
+        last.program = released(RELEASE_0_3_0)
         nodes.start()
         api = Api(port, key=tuple(self.ctl(new, "api_keys", "add", "ops", "administrator").strip().split(":")))
         self.assertEqual(api.post("/listeners/tcp:default/stop").status, 204)

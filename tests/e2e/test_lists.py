@@ -8,7 +8,7 @@ import time
 
 from api import Api, ApiCase
 from cluster import ClusterCase
-from harness import LAST_RELEASE, Node, covey, released, scratch
+from harness import RELEASE_0_3_0, Node, covey, released, scratch
 from sso import proxy_settings
 from test_jwt import SECRET, JwtCase
 
@@ -92,11 +92,11 @@ class Lists(ApiCase, JwtCase):
         self.assertEqual(covey("--config", str(to / "covey.yaml"), "check-config").returncode, 0)
 
 
-class BesideTheLastRelease(ClusterCase):
+class BesideAnOlderRelease(ClusterCase):
     def test_plain_lists_are_equal_and_the_old_node_splits_no_entry(self) -> None:
         self.needs_covey()
         nodes = self.cluster(2, {"limits.user.except": ["a b", "it's"]}, start=False)
-        nodes[1].program = released(LAST_RELEASE)
+        nodes[1].program = released(RELEASE_0_3_0)
         nodes.start()
         self.assertEqual(nodes[0].cli("ctl", "config", "diff").returncode, 0)
         self.assertEqual(nodes[0].ask("config", "set", "dashboard.sso.viewers", "a,b"), "ok\n")

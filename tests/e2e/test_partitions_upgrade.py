@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clusters of the last three releases upgrade node by node. The sessions of 0.1.0 are imported into the partitions."""
+"""Clusters of the releases upgrade node by node. The sessions of 0.1.0 are imported into the partitions."""
 import collections
 import contextlib
 import shutil
@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 import replicated_format_1
 from cluster import Cluster
-from harness import LAST_RELEASE, RELEASE, RELEASE_0_2_0, released, until
+from harness import LAST_RELEASE, RELEASE, RELEASE_0_2_0, RELEASE_0_3_0, released, until
 from partitions import Device, local_sessions, run
 from test_partitions_verdicts import DENIED, acl_file
 from test_replicated_format import FilledCase
@@ -127,12 +127,15 @@ class TestRollingUpgrade(FilledCase):
     def test_node_by_node_from_0_2_0(self) -> None:
         self.upgrade_with_acl(RELEASE_0_2_0)
 
+    def test_node_by_node_from_0_3_0(self) -> None:
+        self.upgrade_with_acl(RELEASE_0_3_0)
+
     def test_node_by_node_from_the_last_release(self) -> None:
         self.upgrade_with_acl(LAST_RELEASE)
 
-    def test_a_node_of_the_last_release_shares_settings_blobs_and_backups(self) -> None:
+    def test_a_node_of_0_3_0_shares_settings_blobs_and_backups(self) -> None:
         nodes: Cluster = self.cluster(3, replicated_format_1.SETTINGS, start=False)
-        nodes[0].program = released(LAST_RELEASE)
+        nodes[0].program = released(RELEASE_0_3_0)
         self.await_spread(nodes.start())
         nodes.await_state("safe")
         for setter, reader, value in ((nodes[0], nodes[1], "7"), (nodes[1], nodes[0], "8")):

@@ -9,14 +9,14 @@ from typing import Any
 
 from api import Api
 from cluster import Cluster
-from harness import LAST_RELEASE, RELEASE_0_2_0, Node, Port, released, scratch, until, wire
+from harness import RELEASE_0_2_0, RELEASE_0_3_0, Node, Port, released, scratch, until, wire
 from test_jwks_url import Issuer
 from test_passwords import passwd
 from test_sick_nodes import SickCase
 from workers import GROUP, Workers, jobs_have, never, submit, work
 
 WAIT = 40
-COMMITS = {"0.2.0": RELEASE_0_2_0, "0.3.0": LAST_RELEASE}
+COMMITS = {"0.2.0": RELEASE_0_2_0, "0.3.0": RELEASE_0_3_0}
 FRESH = ("0.2.0", "0.3.0", "new")
 UPGRADED = ("0.2.0 new", "0.2.0 0.3.0 new")
 KEEP, DISCONNECT = "mqtt.keep_named_backlogs", "mqtt.disconnect_stuck_workers"

@@ -8,7 +8,7 @@ import struct
 
 import store_pages
 from cluster import Cluster
-from harness import LAST_RELEASE, Node, Raw, released, series_size, until, wire
+from harness import RELEASE_0_3_0, Node, Raw, released, series_size, until, wire
 from partitions import STORED, PartitionCase, admitted
 
 IDS = [f"device-{n:02}" for n in range(32)]
@@ -261,12 +261,12 @@ class RepairTest(PartitionCase):
         self.assertEqual({i: self.fetch(nodes[0], i) for i in IDS}, {i: (True, [payload_of(i)]) for i in IDS})
         self.assertIn('raft store_failed error="corrupt"', nodes[0].log())
 
-    def test_nodes_of_the_last_release_lead_in_the_place_of_a_damaged_copy(self) -> None:
+    def test_nodes_of_0_3_0_lead_in_the_place_of_a_damaged_copy(self) -> None:
         """They cannot answer a repair, so it ends when they are upgraded."""
         nodes = self.stopped_cluster()
         for client_id in IDS:
             flip_message(nodes[0], client_id)
-        nodes[1].program = nodes[2].program = released(LAST_RELEASE)
+        nodes[1].program = nodes[2].program = released(RELEASE_0_3_0)
         nodes.start()
         until(lambda: "partition_damaged" in nodes[0].ask("alarms"), 60, nodes.log)
         self.assertIn(nodes.state(0), ("degraded", "unavailable"))

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-from harness import LAST_RELEASE, Node, Raw, released, scratch, until, wire
+from harness import RELEASE_0_3_0, Node, Raw, released, scratch, until, wire
 from partitions import STORED, PartitionCase, admitted
 from test_passwords import passwd
 from user_sources import DENIED, Postgres, SourceCase, sha256
@@ -347,9 +347,9 @@ class Reviews(SourceCase, PartitionCase):
         self.nodes[0].ask("sessions", "discard", client_id)
         return is_there
 
-    def test_a_leader_of_the_last_release_gets_new_rights(self) -> None:
+    def test_a_leader_of_0_3_0_gets_new_rights(self) -> None:
         nodes = self.cluster(3, {"cluster.without_majority": "refuse", **self.settings()}, start=False)
-        nodes[0].program = nodes[1].program = released(LAST_RELEASE)
+        nodes[0].program = nodes[1].program = released(RELEASE_0_3_0)
         self.nodes = list(nodes.start())
         self.user("olga")
 
@@ -364,12 +364,12 @@ class Reviews(SourceCase, PartitionCase):
         for client in clients:
             client.recv_publish("o", timeout=40)
 
-    def test_a_leader_of_the_last_release_knows_that_the_acl_is_the_same(self) -> None:
+    def test_a_leader_of_0_3_0_knows_that_the_acl_is_the_same(self) -> None:
         """Else it would leave the verdict on an offline session to the client's node."""
         acl = pathlib.Path(scratch(), "acl.conf")
         acl.write_text("allow all all p\nallow all all mark\n")
         nodes = self.cluster(3, {"cluster.without_majority": "refuse", "authorization.file": str(acl), **self.settings()}, start=False)
-        nodes[0].program = nodes[1].program = released(LAST_RELEASE)
+        nodes[0].program = nodes[1].program = released(RELEASE_0_3_0)
         self.nodes = list(nodes.start())
         self.user("paul")
 

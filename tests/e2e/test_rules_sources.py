@@ -227,7 +227,7 @@ class SourcesOfACluster(ApiClusterCase):
         head = self.node()
         source = self.source_of(head, "cmd/#")
         nodes = self.cluster(3, each={1: source, 2: source}, start=False)
-        nodes[1].program = harness.released(harness.LAST_RELEASE)
+        nodes[1].program = harness.released(harness.RELEASE_0_3_0)
         self.await_states(nodes.start(), {1: "connecting", 2: "connected"})
         self.assertEqual(nodes[0].stop(), 0)
         self.await_states(nodes, {1: "connected", 2: "standby"})

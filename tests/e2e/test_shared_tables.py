@@ -4,7 +4,7 @@ import glob
 import os
 
 from cluster import Cluster
-from harness import LAST_RELEASE, RELEASE_0_2_0, Node, released, until
+from harness import LAST_RELEASE, RELEASE_0_2_0, RELEASE_0_3_0, Node, released, until
 from test_devices import CHEAP, DENIED, DevicesCase
 from wire import SESSION_EXPIRY
 
@@ -78,6 +78,9 @@ class Release(TablesCase):
 
     def test_a_cluster_of_0_2_0_upgrades_node_by_node_and_keeps_its_revocations(self) -> None:
         self.upgrade_with_revocations(RELEASE_0_2_0)
+
+    def test_a_cluster_of_0_3_0_upgrades_node_by_node_and_keeps_its_revocations(self) -> None:
+        self.upgrade_with_revocations(RELEASE_0_3_0)
 
     def test_a_cluster_of_the_last_release_upgrades_node_by_node_and_keeps_its_revocations(self) -> None:
         self.upgrade_with_revocations(LAST_RELEASE)

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable
 
 import backups
-from harness import LAST_RELEASE, Node, Raw, released, until, wire
+from harness import RELEASE_0_3_0, Node, Raw, released, until, wire
 from partitions import admitted
 from test_backup import BackupCase
 
@@ -69,7 +69,7 @@ class SingleNode(StoredOnceCase):
         self.fetch(node.start(), [FIRMWARE], range(DEVICES // 2))
         node.stop()
 
-        node.program = released(LAST_RELEASE)
+        node.program = released(RELEASE_0_3_0)
         self.assertIn("a version of Covey that this one does not read", self.denied(node, "verify-backup", self.path))
         self.fetch(node.start(), [FIRMWARE], range(DEVICES // 2, DEVICES))
 
@@ -108,10 +108,10 @@ class ThreeNodes(StoredOnceCase):
         self.fetch(nodes[2], [FIRMWARE])
         self.fetch(self.restored().start(), [FIRMWARE])
 
-    def test_a_broadcast_of_the_last_release_is_restored_and_imported(self) -> None:
+    def test_a_broadcast_of_0_3_0_is_restored_and_imported(self) -> None:
         """Its backup has a copy for each session, and its blobs are whole messages."""
         node, payloads = self.node(start=False), [b"before", OTHER, b"between", FIRMWARE, OTHER, b"after"]
-        node.program = released(LAST_RELEASE)
+        node.program = released(RELEASE_0_3_0)
         node.start()
         for n in range(DEVICES):
             self.away(node, f"device{n}", "fleet")

@@ -63,7 +63,7 @@ spec:
         # the kubelet open it to the group (0400 becomes 0440): without fsGroup the node could not read it, with it
         # others in the group could. So a copy of the node's own, in memory, 0600, is what it gets.
         - name: secret
-          image: "covey:0.4.0"
+          image: "covey:0.5.0"
           imagePullPolicy: IfNotPresent
           command: ["install", "-m", "0600", "/run/covey-secret/secret", "/run/covey-cluster/secret"]
           securityContext:
@@ -79,7 +79,7 @@ spec:
             - { name: secret-copy, mountPath: /run/covey-cluster }
       containers:
         - name: covey
-          image: "covey:0.4.0"
+          image: "covey:0.5.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
