@@ -1,10 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks that ask the compilers and what they have built."""
-import concurrent.futures
-import contextlib
 import functools
 import glob
-import hashlib
 import os
 import re
 import shlex
@@ -13,9 +10,11 @@ import subprocess
 import tempfile
 
 import compile_commands
-from tree import blank
+import passed
+from tree import Tree
 
 BUILDS = ("release", "dev", "asan")
+LEADING_INCLUDE = re.compile(r'(?>\s+|/\*.*?\*/|//[^\n]*)*#include "([^"]+)"', re.S)
 
 # Folders without I/O, clock, threads and randomness of their own.
 PURE = (
@@ -127,48 +126,37 @@ def _unique_pairs(flags):
     return [word for group in dict.fromkeys(joined) for word in group]
 
 
-class Passed:
-    """Remembers in build/tidy which inputs have passed a slow check, so that a second run looks at what has changed."""
-
-    def __init__(self, tree, program, *settings):
-        self.path = tree.path(f"build/tidy/{os.path.basename(program)}")
-        with open(__file__, encoding="utf-8") as file:
-            self.common = repr((os.stat(shutil.which(program)).st_mtime_ns, settings, file.read()))
-        self.digests = {}
-
-    def unknown(self, inputs):
-        """The names of the inputs, {name: all text that its result depends on}, that have not passed before."""
-        self.digests = {name: hashlib.sha256(f"{self.common}{name}\0{text}".encode(errors="surrogateescape")).hexdigest()
-                        for name, text in inputs.items()}
-        known = set()
-        with contextlib.suppress(FileNotFoundError), open(self.path, encoding="ascii") as file:
-            known = set(file.read().split())
-        return [name for name, digest in self.digests.items() if digest not in known]
-
-    def save(self, failed):
-        os.makedirs(os.path.dirname(self.path), exist_ok=True)
-        with open(self.path, "w", encoding="ascii") as file:
-            file.writelines(f"{digest}\n" for name, digest in self.digests.items() if name not in failed)
+@functools.lru_cache(maxsize=None)
+def system_headers_changed_ns() -> int:
+    """Installing a header changes the time of its folder."""
+    return max(os.stat(folder).st_mtime_ns for top in ("/usr/include", "/usr/local/include") for folder, _, _ in os.walk(top))
 
 
-def in_batches(check, names, size):
-    """{name: problem} of check(some names), which runs on all processors."""
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count() or 1) as pool:
-        found = pool.map(check, [names[at:at + size] for at in range(0, len(names), size)])
-        return {name: problem for problems in found for name, problem in problems.items()}
+@functools.lru_cache(maxsize=None)
+def tool_inputs(tree: Tree, program: str) -> str:
+    """Changes with the program, and with the way in which this file calls it."""
+    return f"{os.stat(shutil.which(program) or program).st_mtime_ns} {tree.digest(__file__)}"
 
 
-def included(tree, name):
-    """The name of a file, and those of all files that it includes from the tree."""
-    names = [name]
+@functools.lru_cache(maxsize=None)
+def headers_named(tree: Tree, path: str) -> list[str]:
+    """The files that an include of this path may mean: one of the tree, or else generated ones."""
+    if os.path.isfile(tree.path(path)):
+        return [path]
+    folders = [flag.removeprefix("-I") for flag in compile_flags(tree) if flag.startswith(("-I", "/"))]
+    return [header for folder in folders if os.path.isfile(header := os.path.join(folder, path))]
+
+
+def compiler_inputs(tree: Tree, name: str, command: str) -> str:
+    """All that the compilation of a file depends on, the same in every clone."""
+    names, seen = [name], {name}
     for known in names:
-        names += [path for _, path in tree.includes(known) if path not in names and os.path.isfile(tree.path(path))]
-    return names
-
-
-def inputs_of(tree, names):
-    """{name: its text and that of all files that it includes}"""
-    return {name: "\0".join(map(tree.text, included(tree, name))) for name in names}
+        for _, path in tree.includes(known):
+            if path not in seen:
+                seen.add(path)
+                names += headers_named(tree, path)
+    portable = re.sub(r" -o \S+", "", command).replace(tree.root, ".")
+    return f"{portable} {tool_inputs(tree, command.split()[0])} {system_headers_changed_ns()} {' '.join(map(tree.digest, names))}"
 
 
 def first_error(output: str) -> str:
@@ -199,7 +187,7 @@ def leading_headers(tree):
     if not folder:
         return set()
     built = {os.path.relpath(entry["file"], tree.root) for entry in compile_commands.entries(tree.root, folder)}
-    firsts = (re.match(r'\s*#include "([^"]+)"', blank(tree.text(name), keep_strings=True)) for name in built & set(tree.c_files))
+    firsts = (LEADING_INCLUDE.match(tree.text(name)) for name in built & set(tree.c_files))
     return {first[1] for first in firsts if first}
 
 
@@ -212,11 +200,10 @@ def headers_compile_alone(tree):
         yield "gcc and clang are needed"
     for compiler in compilers:
         skipped = leading_headers(tree) if compiler == "gcc" else ()
-        inputs = inputs_of(tree, [name for name in tree.headers if name not in skipped])
-        passed = Passed(tree, compiler, flags)
+        names, command = [name for name in tree.headers if name not in skipped], [compiler, *flags]
         with tempfile.TemporaryDirectory() as scratch:
-            errors = in_batches(functools.partial(compile_alone, [compiler, *flags], scratch), passed.unknown(inputs), 30)
-        passed.save(errors)
+            errors = passed.problems(tree, compiler, names, functools.partial(compiler_inputs, command=" ".join(command)),
+                                     functools.partial(compile_alone, command, scratch), 30)
         yield from (f"{name} with {compiler}: {error}" for name, error in errors.items())
 
 
@@ -231,10 +218,7 @@ def sources_compile_alone(tree):
         words = [word for word in shlex.split(entry["command"]) if word != "-w"]
         result = subprocess.run([*words, "-fsyntax-only", "-Werror"], cwd=entry["directory"], capture_output=True, text=True, check=False)
         return {names[0]: first_error(result.stderr)} if result.returncode else {}
-    passed = Passed(tree, "cc")
-    inputs = {name: entries[name]["command"] + text for name, text in inputs_of(tree, entries).items()}
-    errors = in_batches(check, passed.unknown(inputs), 1)
-    passed.save(errors)
+    errors = passed.problems(tree, "cc", entries, lambda state, name: compiler_inputs(state, name, entries[name]["command"]), check, 1)
     yield from (f"{name}: {error}" for name, error in errors.items())
 
 
@@ -252,7 +236,9 @@ def formatted(tree):
         places = reversed(re.findall(r"^(\S+):(\d+):\d+: error: ", result.stderr, re.M))
         found = {name: f"{name}:{line}: not formatted (clang-format -i {name})" for name, line in places}
         return found or dict.fromkeys(names if result.returncode else [], result.stderr[:300])
-    passed = Passed(tree, program, [tree.text(name) for name in tree.named(".clang-format")])
-    problems = in_batches(check, passed.unknown({name: tree.text(name) for name in tree.c_files}), 50)
-    passed.save(problems)
+    styles = tree.named(".clang-format")
+
+    def inputs(state: Tree, name: str) -> str:
+        return " ".join([tool_inputs(state, program), *styles, *map(state.digest, [name, *styles])])
+    problems = passed.problems(tree, program, tree.c_files, inputs, check, 50)
     yield from sorted(set(problems.values()))

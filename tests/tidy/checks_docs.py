@@ -191,11 +191,11 @@ def pages_are_listed(tree: Tree) -> Iterator[str]:
 def source_paths_exist(tree: Tree) -> Iterator[str]:
     """Pages name only sources that exist: by a path from the top, or by the end of a path, as `roam/claim.c`. A * stands for
     anything, and a word in capitals for a name that the reader chooses."""
-    paths = "".join(f"/{name}\n" for name in tree.files)
+    paths = "".join(f"\n/{name}" for name in tree.files)
     for name in tree.named(".md"):
         for number, line, language in _lines(tree, name):
             for code in _code(line, language):
-                named = [("^", path.rstrip("./")) for path in SOURCE_PATH.findall(code) if not MADE_AT_RUN_TIME.match(path)]
+                named = [("\n", path.rstrip("./")) for path in SOURCE_PATH.findall(code) if not MADE_AT_RUN_TIME.match(path)]
                 if not named and language is None and SOURCE_FILE.fullmatch(code):
                     named = [("", code)]
                 for start, path in named:

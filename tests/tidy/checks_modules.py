@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator
 
-from tree import Tree, blank
+from tree import Tree
 
 LIST = "node/app/modules.c"
 MODULE = re.compile(r"^const struct admin_module (\w+)_module = (\{.*?\};)$", re.M | re.S)
@@ -13,7 +13,7 @@ ENUM = re.compile(r"\benum\b[\w\s]*\{[^}]*\}")
 
 
 def sources(tree: Tree) -> dict[str, str]:
-    return {name: blank(tree.text(name)) for name in tree.c_files if name.startswith("node/")}
+    return {name: tree.code(name) for name in tree.c_files if name.startswith("node/")}
 
 
 def found(pattern: re.Pattern[str], texts: dict[str, str]) -> Iterator[tuple[str, re.Match[str]]]:
@@ -37,7 +37,7 @@ def rows_are_listed(tree: Tree) -> Iterator[str]:
 
 def alarms_are_raised(tree: Tree) -> Iterator[str]:
     texts = sources(tree)
-    used = {word for text in texts.values() for word in re.findall(r"\bALARM_\w+", ALARM_ROW.sub("", ENUM.sub("", text)))}
+    used = {word for text in texts.values() if "ALARM_" in text for word in re.findall(r"\bALARM_\w+", ALARM_ROW.sub("", ENUM.sub("", text)))}
     for place, row in found(ALARM_ROW, texts):
         if row[1] not in used:
             yield f"{place}: nothing raises {row[1]}"

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks of how the sources are laid out and explained. Each takes a Tree and gives the problems that it finds."""
 import collections
-import functools
 import os
 import re
 
@@ -79,12 +78,12 @@ def file_circles(tree):
 
 def comments_stand_alone(tree):
     """What a comment calls name() is there; and of two comments over one declaration the first has lost its own."""
-    known = functools.reduce(set.union, (set(re.findall(r"\w+", tree.code(name))) for name in tree.c_files), set())
+    known = {word for name in tree.c_files for word in re.findall(r"\w+", tree.code(name))}
     for name in tree.c_files:
         text = tree.text(name)
         for comment in COMMENT.finditer(text):
             line = text.count("\n", 0, comment.start()) + 1
-            for called in re.findall(r"\b([a-z]\w*_\w+)\(\)", comment.group()):
+            for called in re.findall(r"\b([a-z]\w*_\w+)\(\)", comment.group()) if "()" in comment.group() else ():
                 if called not in known:
                     yield f"{name}:{line}: there is no {called}()"
             if "clang-format o" in comment.group():

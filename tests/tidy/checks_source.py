@@ -62,7 +62,7 @@ def function_sizes(tree):
     for name in tree.c_files:
         for function in tree.functions(name):
             # The labels of a switch do not count: a name or a case for every value is a table.
-            labels = sum(1 for line in function.body if re.match(r"\s*(case\b.*|default):$", line))
+            labels = sum(1 for line in function.body if ":" in line and re.match(r"\s*(case\b.*|default):$", line))
             lines = function.last - function.first + 1 - labels
             if lines > FUNCTION_LINES_MAX:
                 yield f"{name}:{function.first}: {function.name}() has {lines} lines, at most {FUNCTION_LINES_MAX}"
@@ -71,14 +71,14 @@ def function_sizes(tree):
 def banned_functions(tree):
     for name in tree.c_files:
         for number, line in enumerate(tree.code(name).split("\n"), 1):
-            for match in BANNED.finditer(line):
+            for match in BANNED.finditer(line) if "(" in line else ():
                 yield f"{name}:{number}: {match.group(1)}() is not used here"
 
 
 def no_struct_typedefs(tree):
     for name in tree.c_files:
         for number, line in enumerate(tree.code(name).split("\n"), 1):
-            if re.match(r"\s*typedef\s+(struct|union|enum)\b", line) and "(" not in line:
+            if "typedef" in line and re.match(r"\s*typedef\s+(struct|union|enum)\b", line) and "(" not in line:
                 yield f"{name}:{number}: a typedef hides what this is"
 
 
@@ -159,7 +159,7 @@ def statements_cited(tree):
             proven.update(re.findall(r"\"((?:MQTT3?|DIFF)-[\w.-]+)\"", tree.text(name)))
     for name in tree.c_files:
         for number, line in enumerate(tree.text(name).split("\n"), 1):
-            for ident in cited(line):
+            for ident in cited(line) if "[MQTT-" in line else ():
                 if ident not in known:
                     yield f"{name}:{number}: {ident} is not in tests/conformance/statements.tsv"
                 elif ident not in proven:

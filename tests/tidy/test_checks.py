@@ -5,8 +5,11 @@ import os
 import shutil
 import subprocess
 import tempfile
+from collections.abc import Iterator
 from unittest import mock
 
+import checks_build
+import passed
 from tree import Tree
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -141,6 +144,7 @@ def run(check, files):
     """What the check says of a tree of these files."""
     with tempfile.TemporaryDirectory() as root, mock.patch.dict(os.environ):
         os.environ.pop("COVEY_BUILD", None)
+        os.environ["XDG_CACHE_HOME"] = os.path.join(root, "build")
         shutil.copy(os.path.join(ROOT, ".clang-format"), root)
         if check.__name__ in REMEMBERING:
             for earlier in ({**GOOD, **REMEMBERING[check.__name__]}, files):
@@ -152,6 +156,23 @@ def run(check, files):
         if check.__name__ == "pure_cores":
             build(root)
         return list(check(Tree(root)))
+
+
+def cache_problems() -> Iterator[str]:
+    """A source is checked once for all clones, and again after a change of what it includes, also of a generated header."""
+    def is_checked(root: str, files: dict[str, str], edits: dict[str, str]) -> bool:
+        write(root, {"a.c": '#include "a.h"\n', "a.h": '#include "made.h"\n', "build/made.h": "",
+                     "build/compile_commands.json": json.dumps([{"file": "a.c", "command": f"cc -I{root}/build"}]), **files})
+        os.environ["COVEY_BUILD"] = f"{root}/build"
+        check = mock.Mock(side_effect=lambda names: write(root, edits) or {})
+        passed.problems(Tree(root), "cc", ["a.c"], lambda tree, name: checks_build.compiler_inputs(tree, name, f"cc -I{root}"), check, 1)
+        return check.called
+    clones = [("first", {}, {}, True), ("same", {}, {}, False), ("generated", {"build/made.h": "x"}, {}, True), ("first-again", {}, {}, False),
+              ("edited-meanwhile", {"a.h": "bad"}, {"a.h": "good"}, True), ("unedited", {"a.h": "bad"}, {}, True)]
+    with tempfile.TemporaryDirectory() as top, mock.patch.dict(os.environ, XDG_CACHE_HOME=top):
+        for clone, files, edits, expected in clones:
+            if is_checked(os.path.join(top, clone), files, edits) != expected:
+                yield f"the clone {clone} is {'not ' * expected}checked"
 
 
 def problems(check):

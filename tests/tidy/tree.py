@@ -2,6 +2,7 @@
 """The source tree as the checks see it: which files there are, and C text taken apart just far enough."""
 import collections
 import functools
+import hashlib
 import os
 import re
 import subprocess
@@ -12,13 +13,13 @@ CODE_FOLDERS = ("proto", "storage", "cluster", "node", "tests", "bench")
 _TOKENS = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'', re.S)
 
 
-def blank(text, keep_strings=False):
+def blank(text):
     """The text without comments (and string contents), every line where it was."""
     def replace(match):
         found = match.group()
         if found[0] in "\"'":
-            return found if keep_strings else found[0] * 2
-        return re.sub(r"[^\n]", " ", found)
+            return found[0] * 2
+        return "\n".join([" " * len(line) for line in found.split("\n")])
     return _TOKENS.sub(replace, text)
 
 
@@ -60,6 +61,10 @@ class Tree:
             return file.read()
 
     @functools.lru_cache(maxsize=None)
+    def digest(self, name: str) -> str:
+        return hashlib.sha256(self.text(name).encode(errors="surrogateescape")).hexdigest()
+
+    @functools.lru_cache(maxsize=None)
     def code(self, name):
         """C text without comments and string contents."""
         return blank(self.text(name))
@@ -85,7 +90,7 @@ class Tree:
     @functools.lru_cache(maxsize=None)
     def includes(self, name):
         """(line number, path) of the includes in double quotes."""
-        matches = (re.match(r'\s*#\s*include\s+"([^"]+)"', line) for line in self.text(name).split("\n"))
+        matches = ("include" in line and re.match(r'\s*#\s*include\s+"([^"]+)"', line) for line in self.text(name).split("\n"))
         return tuple((number, match.group(1)) for number, match in enumerate(matches, 1) if match)
 
     @functools.cached_property
