@@ -607,14 +607,16 @@ mqtt:
   # Example: 30d
   #max_session_expiry_interval: infinity
 
-  # Messages that may wait for one client; Covey drops new ones while there are so many. Raise it
-  # when clients that were offline miss messages (messages.dropped.queue_full).
+  # Messages that may wait for one client; Covey drops new ones while there are so many. Unless you
+  # set it, it applies only to clients that have been offline or stuck for 15 minutes. Raise it when
+  # such clients miss messages (messages.dropped.queue_full). A value that you set limits connected
+  # clients too.
   # Value: a number from 1 to 1000000000, or 0 or infinity for no limit (reload)
-  # Example: 10000
+  # Example: 100000
   #max_mqueue_len: 1000
 
   # Bytes of messages that may wait for one client; Covey drops new ones while there are so many.
-  # Raise it together with mqtt.max_mqueue_len when messages are large.
+  # Raise it when messages are large, or when a busy back end may be offline for minutes.
   # Value: a size from 1B to 1TB, or 0 or infinity for no limit (reload)
   # Example: 256MB
   #max_mqueue_bytes: 64MB

@@ -51,7 +51,8 @@
     X(stop_permit)       \
     X(zones)             \
     X(access_wait)       \
-    X(single_points)
+    X(single_points)     \
+    X(queues)
 /* clang-format on */
 
 #define MODULE_DECLARE(name) extern const struct admin_module name##_module;

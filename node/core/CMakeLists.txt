@@ -131,6 +131,10 @@ covey_library(NAME node_core SOURCES
   publish.c
   publish_out.c
   publisher.c
+  queue/alarms.c
+  queue/budget.c
+  queue/limit.c
+  queue/long_queue.c
   refusals.c
   retain/delayed.c
   retain/delayed_pace.c

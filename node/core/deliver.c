@@ -9,7 +9,6 @@
 #include "node/core/roam/handoff.h"
 #include "node/core/note.h"
 #include "node/core/publish_out.h"
-#include "node/core/refusals.h"
 #include "node/core/retain/retained.h"
 #include "node/core/session/persist.h"
 #include "node/core/shard_i.h"
@@ -51,49 +50,17 @@ static void deliver_qos0(struct shard *sh, struct publication *p, struct session
     note_drop(s, p, JOURNAL_OFFLINE_QOS0);
 }
 
-bool deliver_queue_is_full(const struct session *s, const struct publication *p)
-{
-    const struct settings *set = s->shard->settings;
-    const bool is_bridge = client_id_is_bridge(session_id(s));
-    const uint32_t len_max = is_bridge ? set->bridge_queue_len_max : set->queue_len_max;
-    const uint64_t bytes_max = is_bridge ? set->bridge_queue_bytes_max : set->queue_bytes_max;
-    return deliver_exceeds(s->q, p, len_max, bytes_max);
-}
-
-/* Said once for a session; one message may find a great many queues full, and then not for all of them. */
-void __attribute__((cold, noinline)) deliver_refuse_full(struct publication *p, struct session *s)
-{
-    struct shard *sh = s->shard;
-    char id[LOG_ESCAPED_MAX];
-    uint64_t n = ++sh->counters.v[C_DROPPED_QUEUE_FULL];
-    if (!s->dropped++ && (n < 1000 || refusal_is_told(n)))
-        LOG(sh->node->conf.log, LOG_NOTICE,
-            "queue full client_id=\"%s\" messages=%u bytes=%llu what=\"new ones are dropped\"",
-            log_escape(id, session_id(s)), s->q->queued, (unsigned long long)s->q->queued_bytes);
-    note_drop(s, p, JOURNAL_QUEUE_FULL);
-}
-
-bool __attribute__((noinline)) deliver_features_refuse(struct publication *p, struct session *s, size_t bytes)
-{
-    struct told_enqueue t = {.session = s, .bytes = bytes};
-    if (points_ask_enqueue(s->shard, &t) != ANSWER_REFUSED)
-        return false;
-    COUNT(s->shard, DROPPED_QUEUE_FULL);
-    s->dropped++;
-    TELL(s->shard, dropped, .why = JOURNAL_QUEUE_FULL, .session = s, .m = &p->m, .message = p,
-         .text = t.text);
-    return true;
-}
-
 /* A backlog has limits of its own, and a leased job has had its room promised. */
-static bool queue_refuses(struct publication *p, struct session *s)
+static bool queue_refuses(struct publication *p, struct session *s, unsigned qos)
 {
     if (s->is_backlog || p->is_leased)
         return false;
-    if (!deliver_queue_is_full(s, p) || (queue_make_room(s) && !deliver_queue_is_full(s, p)))
-        return POINT_IS_ON(s->shard, enqueue) && deliver_features_refuse(p, s, deliver_queued_size(p));
-    deliver_refuse_full(p, s);
-    return true;
+    const struct settings *set = s->shard->settings;
+    if (unlikely(deliver_exceeds(s->q, p, set->queue_len_max, (set->queue_bytes_max + 1) / 2) ||
+                 client_id_is_bridge(session_id(s))) &&
+        deliver_limits_refuse(p, s, qos))
+        return true;
+    return POINT_IS_ON(s->shard, enqueue) && deliver_features_refuse(p, s, deliver_queued_size(p));
 }
 
 static void slot_make_job(struct slot *slot, struct publication *p)
@@ -129,7 +96,7 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
     struct sendq *q = s->q;
     bool now = may_now && how->qos && can_send_now(s, p) &&
                (!persistent || (!is_held(s, how) && persist_reserve(s)));
-    if (!now && queue_refuses(p, s))
+    if (!now && queue_refuses(p, s, how->qos))
         return false;
     persistent = persistent && !p->is_leased;
     bool keeps = persistent || POINT_IS_ON(sh, acknowledged) || (p->member && !p->is_leased);

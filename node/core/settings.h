@@ -176,6 +176,7 @@ struct settings {
     uint32_t session_expiry_default_s; /* of 3.x sessions without Clean Session */
     uint32_t session_expiry_max_s;
     uint32_t queue_len_max;        /* messages waiting for one session; 0: no limit */
+    bool is_queue_len_soft;        /* an active session may exceed it, see queue/long_queue.h */
     uint64_t queue_bytes_max;      /* 0: no limit */
     uint32_t subscriptions_max;    /* of one session; 0: no limit */
     uint32_t keep_alive_percent;   /* 150: half as long again [MQTT-3.1.2-22] */

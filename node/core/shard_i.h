@@ -10,6 +10,7 @@
 #include "node/core/node.h"
 #include "node/core/overload.h"
 #include "node/core/points.h"
+#include "node/core/queue/state.h"
 #include "node/core/retain/state.h"
 #include "node/core/roam/state.h"
 #include "node/core/session/bridge_queue_state.h"
@@ -155,6 +156,8 @@ struct shard {
     uint32_t backlogs_n;           /* those of `sessions` that are backlogs; atomic for other threads */
     struct histories *histories;   /* NULL: it has seen no history */
     struct bridge_queues bridge_queues;
+    struct long_queues long_queues;
+    struct queue_alarms queue_alarms;
     struct list frames; /* that are being filled in this turn, see partition/message.h */
     struct bans bans;
     struct ban_changes ban_changes;
@@ -197,8 +200,9 @@ struct node {
     struct peers peers;
     /* For each partition, the generation of the link over which its routes were last announced; atomic. */
     uint64_t route_generations[PARTITIONS_MAX];
-    struct roster_entry roster[PEERS_MAX]; /* by number, as of the start */
-    uint64_t history_readers[1024];        /* see history/reader_count.c; atomic */
+    struct roster_entry roster[PEERS_MAX];    /* by number, as of the start */
+    uint64_t queue_excess_bytes[QUEUE_POOLS]; /* see queue/budget.h; atomic */
+    uint64_t history_readers[1024];           /* see history/reader_count.c; atomic */
 };
 
 #define COUNT(sh, id) ((sh)->counters.v[C_##id]++)

@@ -20,6 +20,7 @@
 #include "node/core/partition/message.h"
 #include "node/core/partition/tunnel/tunnel.h"
 #include "node/core/publication.h"
+#include "node/core/queue/long_queue.h"
 #include "node/core/retain/delayed.h"
 #include "node/core/retain/retained.h"
 #include "node/core/roam/claim.h"
@@ -97,6 +98,7 @@ static void sessions_free(struct shard *sh)
     while ((s = ptrtab_next(&sh->sessions, &at)))
         session_free(s);
     free(sh->bridge_queues.v);
+    free(sh->long_queues.v);
     ptrtab_fini(&sh->sessions);
     ptrtab_fini(&sh->proxies);
     slotmap_fini(&sh->session_slots);
@@ -230,6 +232,7 @@ void shard_tick(struct shard *sh)
     if (sh->groups)
         groups_tick(sh);
     histories_tick(sh);
+    long_queues_tick(sh);
     pace_tick(sh);
     outpool_tick(&sh->outpool);
     TELL(sh, tick, 0);

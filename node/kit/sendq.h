@@ -63,6 +63,12 @@ static inline uint32_t slot_clock(uint64_t own_ms)
     return (uint32_t)(own_ms >> 6);
 }
 
+/* How long ago a slot with sent_at was first sent. */
+static inline uint64_t slot_age_ms(const struct slot *slot, uint64_t own_ms)
+{
+    return (uint64_t)(uint32_t)(slot_clock(own_ms) - slot->sent_at) << 6;
+}
+
 struct ring {
     struct slot *v;
     uint32_t mask; /* capacity - 1; v is NULL: no capacity */
@@ -102,6 +108,7 @@ struct sendq {
     uint32_t queued; /* not yet sent, wherever they are */
     uint64_t queued_bytes;
     uint32_t transient; /* of those, the ones that are never stored */
+    uint32_t long_at;   /* its place among the shard's long queues, plus 1; 0: it is not among them */
     uint64_t transient_bytes;
     uint64_t expiry_ms;            /* no waiting message outside of the index expires before; 0: not known */
     struct expiry_index *expiries; /* one allocation, see node/core/session/queue_expiry.c; may be NULL */

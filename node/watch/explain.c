@@ -8,6 +8,7 @@
 #include "node/core/publish_out.h"
 #include "node/core/retain/retained.h"
 #include "node/core/retain/retained_scan.h"
+#include "node/core/queue/long_queue.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "node/core/subscribe.h"
@@ -144,6 +145,7 @@ static void state_of(const struct shard *sh, const struct session *s, struct exp
         out->queued = s->q->queued;
         out->queued_bytes = s->q->queued_bytes;
         out->inflight = s->q->inflight;
+        out->queue_max = is_bridge ? out->queue_max : long_queue_len_max(s);
     }
     if (s->conn) {
         out->packet_size_max = s->conn->packet_size_max;

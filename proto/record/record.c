@@ -93,6 +93,7 @@ static Covey__Record__Session session_message(const struct record_session *r, st
     m.is_will_granted = r->is_will_granted;
     m.is_fresh = r->is_fresh;
     m.may_lack_subs = r->may_lack_subs;
+    m.is_dormant = r->is_dormant;
     m.is_orphaned = r->is_orphaned;
     m.connected_ms = r->connected_ms;
     if (r->identity.is_known)
@@ -144,6 +145,7 @@ bool record_session_read(struct record_session *r, struct bytes b)
         .is_will_granted = m->is_will_granted,
         .is_fresh = m->is_fresh,
         .may_lack_subs = m->may_lack_subs,
+        .is_dormant = m->is_dormant,
         .is_orphaned = m->is_orphaned,
         .history = history_from(m->history),
         .connected_ms = m->connected_ms,

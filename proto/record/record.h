@@ -50,6 +50,7 @@ struct record_session {
     bool reports_loss;              /* see session_report_loss() */
     bool is_will_granted, is_fresh; /* as in struct session */
     bool may_lack_subs;             /* set by a salvage, and not written again by the node */
+    bool is_dormant;                /* as in struct session */
     bool is_orphaned;               /* as in struct session */
     struct record_identity identity;
     struct record_history history;

@@ -55,6 +55,7 @@ static const char *const piggybacks[] = {"multiple", "single", NULL};
 #define MAP      (CONFIG_F_TREE | CONFIG_F_TEMPLATES)
 #define PATHS    CONFIG_F_PATHS
 #define PEM      CONFIG_F_PEM
+#define SOFT     CONFIG_F_SOFT
 
 #define MS_S   1000ull
 #define MS_H   (3600 * MS_S)

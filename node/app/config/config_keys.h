@@ -44,6 +44,7 @@ enum config_flag {
     CONFIG_F_PATHS = 1u << 13,     /* a list of files: one alone is written as it is */
     CONFIG_F_PEM = 1u << 14,       /* a string of several lines, which reports do not quote */
     CONFIG_F_TEMPLATES = 1u << 15, /* with CONFIG_F_TREE: a struct config_templates */
+    CONFIG_F_SOFT = 1u << 16,      /* a limit that is strict only when it is set, see config_item_is_soft() */
 };
 
 struct config_key {

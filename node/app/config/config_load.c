@@ -197,6 +197,11 @@ bool config_change_is_live(const struct config_item *before, const struct config
     return before && after && before->key->flags & CONFIG_F_RELOAD;
 }
 
+bool config_item_is_soft(const struct config_item *item)
+{
+    return item->key->flags & CONFIG_F_SOFT && item->origin == CONFIG_FROM_DEFAULT;
+}
+
 void config_diff(const struct config *before, const struct config *after,
                  void (*fn)(void *ctx, const struct config_item *before, const struct config_item *after),
                  void *ctx)
@@ -204,7 +209,7 @@ void config_diff(const struct config *before, const struct config *after,
     for (size_t i = 0; i < before->items_n; i++) {
         const struct config_item *old = &before->items[i];
         const struct config_item *new = config_item_find(after, old->path);
-        if (!new || strcmp(old->text, new->text) != 0)
+        if (!new || strcmp(old->text, new->text) != 0 || config_item_is_soft(old) != config_item_is_soft(new))
             fn(ctx, old, new);
     }
     for (size_t i = 0; i < after->items_n; i++) {

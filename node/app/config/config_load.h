@@ -83,6 +83,10 @@ const struct config_item *config_item_find(const struct config *conf, const char
 /* Returns the listener with an id such as "tcp:default", or NULL. */
 const struct config_listener *config_listener_find(const struct config *conf, const char *id);
 
+/* Whether the item is a default limit that a healthy client may exceed. Setting it makes it strict, even at
+ * the same value. */
+bool config_item_is_soft(const struct config_item *item);
+
 /* Whether a reload applies such a change of an item. One of the two may be NULL, for "not there". */
 bool config_change_is_live(const struct config_item *before, const struct config_item *after);
 

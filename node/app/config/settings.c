@@ -124,6 +124,7 @@ struct settings settings_of(const struct config *conf)
         .session_expiry_default_s = seconds(m->session_expiry_interval_ms),
         .session_expiry_max_s = seconds(m->max_session_expiry_interval_ms),
         .queue_len_max = limit32(m->max_mqueue_len),
+        .is_queue_len_soft = config_item_is_soft(config_item_find(conf, "mqtt.max_mqueue_len")),
         .queue_bytes_max = limit64(m->max_mqueue_bytes),
         .backlogs = backlog_settings_of(conf),
         .orphan_expiry_s = seconds(m->orphaned_queue_expiry_ms),

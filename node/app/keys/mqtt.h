@@ -90,13 +90,14 @@
         mqtt.max_session_expiry_interval_ms, "infinity", 0, MS_MAX, NULL,                                    \
         "longest time for which Covey keeps the session of a client that is offline, whatever the client asks for", \
         "Set it so that sessions of devices that are gone for good do not pile up.", "30d"),                 \
-    KEY("mqtt.max_mqueue_len", INT, RELOAD | INF | ZERO_INF, mqtt.max_mqueue_len, "1000", 1, 1000000000,     \
-        NULL,                                                                                                \
-        "messages that may wait for one client; Covey drops new ones while there are so many",               \
-        "Raise it when clients that were offline miss messages (messages.dropped.queue_full).", "10000"),    \
+    KEY("mqtt.max_mqueue_len", INT, RELOAD | INF | ZERO_INF | SOFT, mqtt.max_mqueue_len, "1000", 1,          \
+        1000000000, NULL,                                                                                    \
+        "messages that may wait for one client; Covey drops new ones while there are so many. Unless you set it, it applies only to clients that have been offline or stuck for 15 minutes", \
+        "Raise it when such clients miss messages (messages.dropped.queue_full). A value that you set limits connected clients too.", \
+        "100000"),                                                                                           \
     KEY("mqtt.max_mqueue_bytes", SIZE, RELOAD | INF | ZERO_INF, mqtt.max_mqueue_bytes, "64MB", 1, TB, NULL,  \
         "bytes of messages that may wait for one client; Covey drops new ones while there are so many",      \
-        "Raise it together with mqtt.max_mqueue_len when messages are large.", "256MB"),                     \
+        "Raise it when messages are large, or when a busy back end may be offline for minutes.", "256MB"),   \
     KEY("mqtt.max_backlog_len", INT, RELOAD | INF | ZERO_INF, mqtt.max_backlog_len, "1000000", 1,            \
         1000000000, NULL,                                                                                    \
         "jobs that may wait for one shared subscription; Covey refuses new ones while there are so many",    \

@@ -296,8 +296,9 @@ static bool is_passed_over(const struct group_member *m, const struct publicatio
     const struct session *s = m->session;
     if (s->is_stalled && m->is_passed_over)
         return true;
-    return s->q && s->q->queued && deliver_queue_is_full(s, p) &&
-           !strategy_has_affinity(s->shard->settings->share_strategy) && member_takers(m).online > 1 &&
+    const struct settings *set = s->shard->settings;
+    return s->q && s->q->queued && deliver_exceeds(s->q, p, set->queue_len_max, set->queue_bytes_max) &&
+           !strategy_has_affinity(set->share_strategy) && member_takers(m).online > 1 &&
            backlog_is_reachable(s->shard, route_name(m->sub->route));
 }
 

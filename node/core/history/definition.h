@@ -21,6 +21,21 @@ struct history_definition {
     uint8_t qos;
 };
 
+/* The usage of a store of this size above which histories delete their oldest messages. They leave a quarter
+ * of it to sessions, and at most 1 GiB. */
+static inline uint64_t history_store_limit(uint64_t store_bytes)
+{
+    enum { MARGIN_BYTES_MAX = 1 << 30 };
+    return store_bytes - (store_bytes / 4 < MARGIN_BYTES_MAX ? store_bytes / 4 : MARGIN_BYTES_MAX);
+}
+
+/* A replica that has fallen behind receives its whole partition beside the old one. So a replicated history
+ * of this size also leaves space for a second copy of itself. */
+static inline uint64_t history_second_copy_bytes(uint64_t history_bytes)
+{
+    return history_bytes + history_bytes / 2;
+}
+
 /* NULL: there is none. */
 const struct history_definition *history_definition_find(const struct settings *set, struct bytes name);
 /* The narrowest history that covers a valid filter, and among equals the first by name. NULL: none does. */

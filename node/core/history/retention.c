@@ -17,7 +17,6 @@ enum {
     TURN_BYTES = 1 << 20,
     BATCH_CHUNKS = 8192,   /* deleted in one batch, about */
     BATCH_BYTES = 2 << 20, /* likewise, beyond what the batch records: all clients wait for a large one */
-    MARGIN_BYTES_MAX = 1 << 30, /* histories leave a quarter of the store to sessions, and at most this */
 };
 
 struct history_trim {
@@ -127,16 +126,14 @@ static void trim_all(struct shard *sh, void *unused)
 }
 
 /* A message takes more of the store than its size, and the store's usage lags behind. So in each interval the
- * histories take a part of the free space, and give back a part of what is lacking.
- * A replica that has fallen behind receives its whole partition beside the old one. So a replicated history
- * also leaves space for a second copy of itself. */
+ * histories take a part of the free space, and give back a part of what is lacking. */
 static uint64_t space_of(const struct history *h, uint64_t used, uint64_t max)
 {
     const struct partition *p = session_partition(h->session);
     const uint64_t bytes = h->session->q->queued_bytes, count = h->session->shard->settings->histories_n;
-    const uint64_t limit = max - (max / 4 < MARGIN_BYTES_MAX ? max / 4 : MARGIN_BYTES_MAX);
+    const uint64_t limit = history_store_limit(max);
     const uint64_t parts = p ? 4 : 2;
-    used += p ? bytes + bytes / 2 : 0;
+    used += p ? history_second_copy_bytes(bytes) : 0;
     if (used > limit)
         return bytes - ((used - limit) / parts < bytes / 2 ? (used - limit) / parts : bytes / 2);
     if (p && p->is_full) /* the other replicas are full */

@@ -74,6 +74,8 @@ struct session {
     uint8_t is_backlog : 1;  /* it has the jobs of a shared subscription, see backlog/state.h */
     uint8_t is_history : 1;  /* see history/state.h */
     uint8_t is_orphaned : 1; /* a backlog whose group has left the settings at since_ms, see backlog/keep.h */
+    uint8_t
+        is_dormant : 1; /* it has been offline for too long to have a long queue, see queue/long_queue.h */
     uint8_t is_stalled : 1;  /* a member that has acknowledged nothing for a while, though messages wait */
     uint8_t state_dirty : 1; /* its state record is to be written */
     uint8_t is_deferred : 1; /* dirty_link is in persist.sessions_deferred */

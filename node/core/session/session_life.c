@@ -8,6 +8,7 @@
 #include "node/core/history/life.h"
 #include "node/core/partition/broadcast.h"
 #include "node/core/partition/state.h"
+#include "node/core/queue/long_queue.h"
 #include "node/core/roam/claim_tell.h"
 #include "node/core/session/bridge_queue.h"
 #include "node/core/session/pending.h"
@@ -35,6 +36,7 @@ void session_free(struct session *s)
     if (s->is_history)
         history_free(s);
     if (s->q) {
+        long_queue_forget(s);
         ring_drop_pendings(&s->q->win);
         ring_drop_pendings(&s->q->tail);
     }
@@ -96,6 +98,7 @@ static uint32_t session_clear(struct session *s)
     if (s->q) {
         lost = pendings_release(s, &s->q->win);
         lost += pendings_release(s, &s->q->tail);
+        lost = sendq_has_disk_part(s->q) ? s->q->queued : lost;
     }
     if (s->is_recorded) {
         persist_session_end(s);
@@ -199,7 +202,7 @@ void session_link(struct session *s, struct conn *c)
 {
     CHECK(s->conn == NULL);
     s->conn = c;
-    s->awaits_edge = 0;
+    s->awaits_edge = s->is_dormant = 0;
     c->session = s;
     s->shard->online_n++;
     s->shard->clients_n += !c->is_tunnel;

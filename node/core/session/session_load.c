@@ -5,6 +5,7 @@
 #include "node/core/backlog/backlog.h"
 #include "node/core/history/life.h"
 #include "node/core/partition/state.h"
+#include "node/core/queue/long_queue.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/queue_disk.h"
 #include "node/core/session/session_record.h"
@@ -132,6 +133,7 @@ static struct session *load_session(struct loader *l, uint64_t number, const str
     /* Session Present = 1 would tell the client that it need not subscribe again [MQTT-3.2.2-3]. */
     s->is_unheard = !load_subs(l, s) || r->may_lack_subs;
     load_state(l, s);
+    long_queue_on_loaded(s);
     if (s->is_history)
         history_on_loaded(s, l->rest);
     session_timer_start(s);

@@ -29,6 +29,7 @@ struct record_session session_record(const struct session *s)
         .cert_name = bytes_str(s->cert_name),
         .is_will_granted = s->will_granted,
         .is_fresh = s->is_fresh,
+        .is_dormant = s->is_dormant && !is_online,
         .is_orphaned = s->is_orphaned,
         .history = s->is_history ? history_of(s)->stored : (struct record_history){0},
         .identity = gate_ident_record(s->ident),

@@ -23,6 +23,7 @@ void session_restore(struct session *s, const struct record_session *r)
     s->owner_proof = r->owner_proof < OWNER_PROOFS ? (uint8_t)r->owner_proof : OWNER_UNKNOWN;
     s->will_granted = r->is_will_granted;
     s->is_fresh = r->is_fresh;
+    s->is_dormant = r->is_dormant;
     s->is_orphaned = r->is_orphaned;
     history_restore(s, r);
     gate_ident_restore(s, &r->identity);

@@ -13,6 +13,7 @@
 #include "node/core/partition/import/import_piece.h"
 #include "node/core/partition/proto_bytes.h"
 #include "node/core/partition/tunnel.pb-c.h"
+#include "node/core/queue/long_queue.h"
 #include "node/core/session/payloads.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/queue_chunk.h"
@@ -226,6 +227,7 @@ static void messages_take(struct intake *t)
         slots_pad(t, t->piece->end);
     if (t->session->is_backlog)
         backlog_on_session(t->session);
+    long_queue_on_loaded(t->session);
     t->mark.end = t->piece->end > t->mark.end ? t->piece->end : t->mark.end;
     persist_touch(t->session);
 }

@@ -60,6 +60,7 @@ export function alarmRemedy(a: AlarmRow): Remedy | undefined {
   const setting = (search: string): Remedy => ({ label, to: { path: "/settings/configuration", query: { search } } });
   switch (remedy) {
     case "node": return { label, to: a.nodes.length === 1 ? nodePath(a.nodes[0]) : "/nodes" };
+    case "client": return { label, to: `/clients/${encodeURIComponent(a.subject)}` };
     case "group":
     case "letters": return { label, to: groupPath(a.subject) };
     case "setting": return setting(a.subject);

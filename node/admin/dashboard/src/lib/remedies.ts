@@ -18,6 +18,7 @@ const KINDS = {
   group: "backlog_full backlog_old",
   letters: "dead_letters dead_letters_full dead_letters_lost",
   histories: "",
+  client: "",
   rules: "action_waits action_deleted",
   connectors: "source_down connector_unsupported",
   bridges: "bridge_down bridge_refused bridge_stalled bridge_orphaned single_bridge",

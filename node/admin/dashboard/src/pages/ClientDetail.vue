@@ -40,7 +40,7 @@ usePoll(async () => {
 const waiting = computed(() => (client.value?.mqueue_len ?? 0) + (client.value?.inflight_cnt ?? 0));
 
 const most = (n: number | undefined, max: number | string | undefined) =>
-  typeof max === "number" && max > 0 ? `${count(n)} / ${count(max)}` : max === "infinity" ? `${count(n)} / ∞` : count(n);
+  typeof max === "number" && max > 0 && (n ?? 0) <= max ? `${count(n)} / ${count(max)}` : max === "infinity" ? `${count(n)} / ∞` : count(n);
 const yes = (b: boolean | undefined) => (b === undefined ? NONE : t(b ? "yes" : "no"));
 
 const connection = computed(() => {

@@ -1,0 +1,1 @@
+covey_module(NAME node_queues SOURCES module.c)
