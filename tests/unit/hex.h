@@ -6,6 +6,7 @@
 
 #include "proto/base/bytes.h"
 
+#include <protobuf-c/protobuf-c.h>
 #include <setjmp.h>
 #include <sodium.h>
 #include <stdarg.h>
@@ -22,6 +23,12 @@ static inline void assert_hex(struct bytes b, const char *wanted)
     char hex[1024];
     assert_true(b.n < sizeof hex / 2);
     assert_string_equal(sodium_bin2hex(hex, sizeof hex, b.p, b.n), wanted);
+}
+
+static inline void packed_check(const ProtobufCMessage *m, const char *released)
+{
+    uint8_t packed[128];
+    assert_hex(bytes_of(packed, protobuf_c_message_pack(m, packed)), released);
 }
 
 #endif

@@ -6,6 +6,8 @@
 #include "node/core/conn.h"
 #include "node/core/partition/proto_bytes.h"
 #include "node/core/partition/tunnel.pb-c.h"
+#include "proto/record/record.h"
+#include "proto/topic/attrs.h"
 #include "tests/unit/hex.h"
 
 static const struct bytes a = {(const uint8_t *)"a", 1}, bc = {(const uint8_t *)"bc", 2};
@@ -62,12 +64,6 @@ static void verdicts_on_filters_keep_their_bytes(void **state)
     buffer_fini(&out);
 }
 
-static void packed_check(const ProtobufCMessage *m, const char *released)
-{
-    uint8_t packed[128];
-    assert_hex(bytes_of(packed, protobuf_c_message_pack(m, packed)), released);
-}
-
 static void the_hello_of_a_tunnel_keeps_its_bytes(void **state)
 {
     Covey__Tunnel__Hello m = COVEY__TUNNEL__HELLO__INIT;
@@ -81,6 +77,68 @@ static void the_hello_of_a_tunnel_keeps_its_bytes(void **state)
     m.is_will_granted = true;
     m.waited_ms = 19;
     packed_check(&m.base, "09" FIXED64("01") "1201611a00220028058101" FIXED64("10") "8a01026263900101980113");
+}
+
+static void a_tunnel_keeps_the_bytes_of_credentials_and_attributes(void **state)
+{
+    Covey__Tunnel__Hello m = COVEY__TUNNEL__HELLO__INIT;
+    Covey__Tunnel__Listener listener = COVEY__TUNNEL__LISTENER__INIT;
+    char empty[] = "", first[] = "a", second[] = "bc";
+    (void)state;
+    m.has_credential = m.has_is_user_deleted = m.is_user_deleted = true;
+    m.credential = 20;
+    m.attrs = first;
+    packed_check(&m.base, "09" FIXED64("00") "12001a0022002800a101" FIXED64("14") "a80101b2010161");
+    listener.name = listener.mountpoint = listener.response_info = listener.node = empty;
+    listener.has_port = true;
+    listener.port = 6;
+    listener.client_attrs = first;
+    listener.publisher_properties = second;
+    packed_check(&listener.base, "0a0012001a002a0030063a016142026263");
+}
+
+static void credentials_keep_their_bits(void **state)
+{
+    static const struct {
+        uint64_t released;
+        struct credential credential;
+    } cases[] = {
+        {0x11, {.kind = CREDENTIAL_OTHER, .has_assigned_id = 1}},
+        {0x22, {.kind = CREDENTIAL_FILE, .has_token_acl = 1}},
+        {0x43, {.kind = CREDENTIAL_BUILT_IN, .is_name_checked = 1}},
+        {0x84, {.kind = CREDENTIAL_SOURCE, .has_old_attrs = 1}},
+        {0x0102030405060700, {.password = 0x01020304, .origin = 0x050607}},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        assert_int_equal(credential_pack(cases[i].credential), cases[i].released);
+        assert_int_equal(credential_pack(credential_unpack(cases[i].released)), cases[i].released);
+    }
+}
+
+/* Nodes store this record, and send it in imports and in the entries of partitions. */
+static void a_session_keeps_the_bytes_of_its_identity_and_history(void **state)
+{
+    struct buffer attrs = {0};
+    uint8_t packed[128];
+    (void)state;
+    assert_true(attrs_add(&attrs, a, bc));
+    const struct record_session session = {.client_id = a,
+                                           .may_lack_subs = true,
+                                           .is_orphaned = true,
+                                           .identity = {.is_known = true,
+                                                        .credential = 9,
+                                                        .login_name = bc,
+                                                        .is_user_deleted = true,
+                                                        .attrs = buffer_bytes(&attrs),
+                                                        .attrs_digest = 13},
+                                           .history = {.age_ms_max = 1, .bytes_max = 2, .dropped = 3}};
+    record_session_put(packed, &session);
+#define IDENTITY "49" FIXED64("09") "5202626358016205610962630a6d0d000000"
+#define HISTORY  "0801100219" FIXED64("03")
+    assert_hex(bytes_of(packed, record_session_size(&session)),
+               "0a01617a1b" IDENTITY "980101a00101b2010d" HISTORY);
+    buffer_fini(&attrs);
 }
 
 static void a_piece_of_an_import_keeps_its_bytes(void **state)
@@ -119,6 +177,9 @@ int main(void)
         cmocka_unit_test(verdicts_on_a_publish_keep_their_bytes),
         cmocka_unit_test(verdicts_on_filters_keep_their_bytes),
         cmocka_unit_test(the_hello_of_a_tunnel_keeps_its_bytes),
+        cmocka_unit_test(a_tunnel_keeps_the_bytes_of_credentials_and_attributes),
+        cmocka_unit_test(credentials_keep_their_bits),
+        cmocka_unit_test(a_session_keeps_the_bytes_of_its_identity_and_history),
         cmocka_unit_test(a_piece_of_an_import_keeps_its_bytes),
         cmocka_unit_test(the_ends_of_a_connection_keep_their_numbers),
     };

@@ -3,6 +3,7 @@
  * earlier releases read and write these bytes during an upgrade. */
 #include "node/admin/kit/text.h"
 #include "node/backup/piece.h"
+#include "node/mesh/mesh.h"
 #include "proto/rpc/frame.h"
 #include "proto/rpc/gossip.h"
 #include "proto/rpc/version.h"
@@ -68,7 +69,9 @@ static void features_keep_their_bits(void **state)
                                         [17] = RPC_FEATURE_RIGHTS,
                                         [18] = RPC_FEATURE_SLICES,
                                         [20] = RPC_FEATURE_RETAINED_SNAPSHOT,
-                                        [21] = RPC_FEATURE_FORMAT_3};
+                                        [21] = RPC_FEATURE_FORMAT_3,
+                                        [22] = RPC_FEATURE_CLIENT_ATTRS,
+                                        [23] = RPC_FEATURE_HISTORIES};
     (void)state;
     for (unsigned bit = 0; bit < sizeof features / sizeof *features; bit++)
         if (features[bit])
@@ -113,6 +116,27 @@ static void claims_keep_their_bytes(void **state)
         .stamp = 2, .to = id, .token = 4, .clean_start = true, .owner = bc);
     PIN("1a016121" FIXED64("04") "7801", rpc_released, .client_id = a, .token = 4, .is_denied = true);
     PIN("1a0161800101", rpc_released, .client_id = a, .was_same_user = true);
+    PIN("0a016111" FIXED64("02") "19" FIXED64("03") "3006", rpc_claim, .client_id = a, .stamp = 2, .token = 3,
+        .waited_ms = 6);
+    PIN("0a016111" FIXED64("02") "1a10" ID "21" FIXED64("04") "4008", rpc_release, .client_id = a, .stamp = 2,
+        .to = id, .token = 4, .waited_ms = 8);
+    PIN("1a01617801880101", rpc_released, .client_id = a, .is_denied = true, .is_superseded = true);
+}
+
+static void retained_snapshots_and_bans_keep_their_bytes(void **state)
+{
+    (void)state;
+    PIN("1001", rpc_retained_want, .is_snapshot = true);
+    PIN("2001", rpc_retained, .ends_part = true);
+    PIN("20012801", rpc_retained, .ends_part = true, .is_last = true);
+    PIN("1001", rpc_bans, .is_change = true);
+}
+
+static void the_transfers_in_a_ping_keep_their_bits(void **state)
+{
+    (void)state;
+    assert_int_equal(MESH_IMPORTS_SESSIONS, 1);
+    assert_int_equal(MESH_FETCHES_RETAINED, 2);
 }
 
 /* They are the data of ADMIN frames. */
@@ -132,14 +156,29 @@ static void pieces_of_a_backup_keep_their_bytes(void **state)
     piece_answer_put(&out, &(struct piece_answer){.result = PIECE_FAILED, .cursor = cursor, .body = bc});
     assert_hex(bytes_of(out.p, out.n), "424b5031050708" CURSOR "424b503103" CURSOR "6263");
     text_fini(&out);
+
+    struct piece_request request = {
+        .step = PIECE_SESSIONS, .partition = 7, .skips_history = true, .cursor = cursor};
+    struct text with_blobs = {0};
+    request.cursor.blobs =
+        (struct scan_blobs){.are_taken = true, .sent_n = 1, .sent = {{.id = {[15] = 1}, .name = {[31] = 2}}}};
+    piece_request_put(&with_blobs, &request);
+    assert_hex(bytes_of(with_blobs.p, with_blobs.n),
+               "424b50320407ff" CURSOR "0030" U64("00") U64("01") U64("00") U64("00") U64("00") U64("02"));
+    text_fini(&with_blobs);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(opcodes_keep_their_numbers), cmocka_unit_test(features_keep_their_bits),
-        cmocka_unit_test(hello_keeps_its_bytes),      cmocka_unit_test(bye_and_gossip_keep_their_bytes),
-        cmocka_unit_test(claims_keep_their_bytes),    cmocka_unit_test(pieces_of_a_backup_keep_their_bytes),
+        cmocka_unit_test(opcodes_keep_their_numbers),
+        cmocka_unit_test(features_keep_their_bits),
+        cmocka_unit_test(hello_keeps_its_bytes),
+        cmocka_unit_test(bye_and_gossip_keep_their_bytes),
+        cmocka_unit_test(claims_keep_their_bytes),
+        cmocka_unit_test(pieces_of_a_backup_keep_their_bytes),
+        cmocka_unit_test(retained_snapshots_and_bans_keep_their_bytes),
+        cmocka_unit_test(the_transfers_in_a_ping_keep_their_bits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
