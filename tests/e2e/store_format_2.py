@@ -13,6 +13,8 @@ import os
 import shutil
 import subprocess
 import sys
+from collections.abc import Callable
+from dataclasses import dataclass, field
 
 import backups
 import replicated_format_1
@@ -39,6 +41,17 @@ ROWS = {"rows of blobs", "rows of pieces"}
 IN_NODE = {"single/store": {"journal", "blobs", "delayed"}}     # a node's own store never has pieces
 IN_CLUSTER = {"n1/store": {"journal"}, "n2/store": {"journal", "delayed"},
               "n1/replicated/store": {"journal", *ROWS}, "n2/replicated/store": {"journal", *ROWS}, "n3/replicated/store": {"pieces", *ROWS}}
+
+
+@dataclass
+class Recipe:
+    """How a release's archives are made, and the contents() that each of their stores must have."""
+    format: int
+    fill: Callable[[Cluster | list[Node], int, int], tuple[list[Raw], dict[str, object]]]
+    prepare_cluster: Callable[[Cluster], object]
+    in_node: dict[str, set[str]]
+    in_cluster: dict[str, set[str]]
+    settings: dict[str, object] = field(default_factory=dict)
 
 
 def fill(nodes: Cluster | list[Node], http_port: int, tenant_port: int) -> tuple[list[Raw], dict[str, object]]:
@@ -91,60 +104,62 @@ def cramp(nodes: Cluster) -> None:
 
 
 def contents(path: str) -> set[str]:
-    """Which parts of format 2 a store has. "journal": the last message of the load is there, and in no table."""
+    """Which parts of its format a store has. "journal" and "journal file": the last message of the load is only there."""
     raw, tables = backups.raw_records(path), backups.records(path)
     has_last = {name for name, table in raw.items() if any(LOAD[-1][1] in value for value in table.values())}
     found = {name for name in ("blobs", "pieces", "delayed") if tables.get(name)} | ({"journal"} if has_last == {"journal"} else set())
+    if not has_last and any(LOAD[-1][1] in value for table in tables.values() for value in table.values()):
+        found.add("journal file")
     if os.path.basename(os.path.dirname(path)) == "replicated":
         found |= {f"rows of {backups.TABLES[key[4]]}" for key in tables["state"]}
     return found | {f"format {int.from_bytes(raw['meta'][b'format'], 'big')}"}
 
 
-def pack(path: str, folder: str, directories: dict[str, Node], facts: dict[str, object], wanted: dict[str, set[str]]) -> None:
+def pack(path: str, folder: str, directories: dict[str, Node], facts: dict[str, object], wanted: dict[str, set[str]], store_format: int) -> None:
     """Archives the data directories with what the folder has already. wanted: the contents() that each store must have."""
     for name, node in directories.items():
         shutil.copytree(node.data, os.path.join(folder, name), ignore=shutil.ignore_patterns("ctl.sock"))
     with open(os.path.join(folder, "facts.json"), "w", encoding="utf-8") as file:
         json.dump(facts, file)
     for store, parts in wanted.items():
-        lacking = {"format 2", *parts} - contents(os.path.join(folder, store))
+        lacking = {f"format {store_format}", *parts} - contents(os.path.join(folder, store))
         assert not lacking, f"{store} lacks {lacking}"
     subprocess.run(["tar", "--sparse", "--hole-detection=raw", "-cJf", path, "-C", folder, *sorted(os.listdir(folder))], check=True)
     print(f"{path}: {os.path.getsize(path)} bytes")
 
 
-def write_node(path: str, http_port: int, tenant_port: int) -> None:
-    node = Node(store_format_1.settings(http_port, tenant_port), env=store_format_1.FAKETIME)
+def write_node(recipe: Recipe, path: str, http_port: int, tenant_port: int) -> None:
+    node = Node({**store_format_1.settings(http_port, tenant_port), **recipe.settings}, env=store_format_1.FAKETIME)
     try:
-        _connected, facts = fill([node] * 3, http_port, tenant_port)
+        _connected, facts = recipe.fill([node] * 3, http_port, tenant_port)
         kill_under_load([node])
-        pack(path, scratch(), {"single": node}, facts, IN_NODE)
+        pack(path, scratch(), {"single": node}, facts, recipe.in_node, recipe.format)
     finally:
         node.remove()
 
 
-def write_cluster(path: str, http_port: int, tenant_port: int) -> None:
-    settings = {**replicated_format_1.SETTINGS, "mqtt.exclusive_subscription": True, "mqtt.max_mqueue_bytes": 0}
+def write_cluster(recipe: Recipe, path: str, http_port: int, tenant_port: int) -> None:
+    settings = {**replicated_format_1.SETTINGS, "mqtt.exclusive_subscription": True, "mqtt.max_mqueue_bytes": 0, **recipe.settings}
     nodes, folder = Cluster(3, settings, {0: store_format_1.settings(http_port, tenant_port)}, start=False), scratch()
     try:
         for node in nodes:
             node.env = store_format_1.FAKETIME
-        cramp(nodes.start())
+        recipe.prepare_cluster(nodes.start())
         cluster_password([nodes[0]])
-        _connected, facts = fill(nodes, http_port, tenant_port)
+        _connected, facts = recipe.fill(nodes, http_port, tenant_port)
         nodes[0].cli("ctl", "backup", os.path.join(folder, "backup")).check_returncode()
         kill_under_load(list(nodes))
-        pack(path, folder, {f"n{n + 1}": node for n, node in enumerate(nodes)}, facts, IN_CLUSTER)
+        pack(path, folder, {f"n{n + 1}": node for n, node in enumerate(nodes)}, facts, recipe.in_cluster, recipe.format)
     finally:
         nodes.remove()
 
 
-def main(node_path: str, cluster_path: str) -> None:
+def main(recipe: Recipe, node_path: str, cluster_path: str) -> None:
     store_format_1.boot_id_hide()
     http, tenant = Port(), Port()
-    write_node(node_path, http.number, tenant.number)
-    write_cluster(cluster_path, http.number, tenant.number)
+    write_node(recipe, node_path, http.number, tenant.number)
+    write_cluster(recipe, cluster_path, http.number, tenant.number)
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main(Recipe(2, fill, cramp, IN_NODE, IN_CLUSTER), *sys.argv[1:])

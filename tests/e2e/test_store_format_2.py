@@ -14,10 +14,11 @@ from test_shared_tables import TablesCase
 
 
 class StoreFormat2(FilledCase, TablesCase):
+    node_archive, cluster_archive = old.NODE_ARCHIVE, old.CLUSTER_ARCHIVE
     resumed, received, queue = format_1.StoreFormat1.resumed, format_1.StoreFormat1.received, format_1.StoreFormat1.queue
 
     def unpack(self, path: str) -> str:
-        folder: str = scratch("covey-0.3.0-")
+        folder: str = scratch("covey-released-")
         with tarfile.open(path) as archive:
             archive.extractall(folder)
         with open(os.path.join(folder, "facts.json"), encoding="utf-8") as file:
@@ -62,7 +63,7 @@ class StoreFormat2(FilledCase, TablesCase):
         self.assertNotRegex("".join(node.log() for node in nodes), "damaged|store_set_aside")
 
     def single_node(self) -> Node:
-        self.target_set(self.node(data=os.path.join(self.unpack(old.NODE_ARCHIVE), "single"), start=False))
+        self.target_set(self.node(data=os.path.join(self.unpack(self.node_archive), "single"), start=False))
         return self.target.start()
 
     def test_the_data_directory_of_a_single_node(self) -> None:
@@ -73,12 +74,12 @@ class StoreFormat2(FilledCase, TablesCase):
         format_1.StoreFormat1.test_subscriptions_keep_their_options(self)
 
     def test_the_data_directories_of_three_nodes(self) -> None:
-        nodes = self.cluster_from(self.unpack(old.CLUSTER_ARCHIVE))
+        nodes = self.cluster_from(self.unpack(self.cluster_archive))
         self.target_set(nodes[1])
         self.await_spread(nodes.start())     # only a leader reads its rows
         self.assert_all(list(nodes), old.LOAD)
 
     def test_a_backup(self) -> None:
         self.target_set(self.node(start=False))
-        self.target.cli("restore", os.path.join(self.unpack(old.CLUSTER_ARCHIVE), "backup")).check_returncode()
+        self.target.cli("restore", os.path.join(self.unpack(self.cluster_archive), "backup")).check_returncode()
         self.assert_all([self.target.start()], load=[])     # the backup is from before the load
