@@ -83,6 +83,8 @@ class Wire(asyncio.Protocol):
 
 
 class Client:
+    connack_seconds_max = CONNACK_SECONDS_MAX
+
     def __init__(self, plan: Plan, addresses: dict[int, str], record: Callable[[Event], None]) -> None:
         self.plan, self.addresses, self.record = plan, addresses, record
         self.loop = asyncio.get_running_loop()
@@ -106,19 +108,16 @@ class Client:
         plan = self.plan
         self.connections += 1
         number = self.connections
-        link = Wire(number, node, plan.version, self._take)
         self.connack = self.loop.create_future()
-        tls = {"ssl": plan.features.tls, "server_hostname": "localhost"} if plan.features else {}
         try:
-            await asyncio.wait_for(self.loop.create_connection(lambda: link, self.addresses[node], world.MQTT_PORT, **tls), 1)
+            link = await self._open(number, node)
         except (OSError, asyncio.TimeoutError):
             return False
         props = [(wire.SESSION_EXPIRY, plan.expiry)] if plan.version == wire.V5 and not plan.clean else []
-        will = wire.Will(plan.will, str(number).encode(), 1) if plan.will else None
         self.record(Connecting(self.now(), plan.name, node, number, plan.version, plan.clean, plan.expiry))
-        link.send(wire.connect(plan.name, plan.version, plan.clean, 5, props, will, **(LOGIN if plan.features else {})))
+        link.send(self._connect_packet(number, props))
         lost = asyncio.ensure_future(link.lost.wait())
-        await asyncio.wait([self.connack, lost], timeout=CONNACK_SECONDS_MAX, return_when=asyncio.FIRST_COMPLETED)
+        await asyncio.wait([self.connack, lost], timeout=self.connack_seconds_max, return_when=asyncio.FIRST_COMPLETED)
         lost.cancel()
         if not self.connack.done() or self.connack.result().reason:
             reason = self.connack.result().reason if self.connack.done() else -1
@@ -127,6 +126,18 @@ class Client:
             self.record(Ended(self.now(), plan.name, node, number, by, reason))
             return False
         return True
+
+    async def _open(self, number: int, node: int) -> Wire:
+        plan = self.plan
+        link = Wire(number, node, plan.version, self._take)
+        tls = {"ssl": plan.features.tls, "server_hostname": "localhost"} if plan.features else {}
+        await asyncio.wait_for(self.loop.create_connection(lambda: link, self.addresses[node], world.MQTT_PORT, **tls), 1)
+        return link
+
+    def _connect_packet(self, number: int, props: list[tuple[int, int]]) -> bytes:
+        plan = self.plan
+        will = wire.Will(plan.will, str(number).encode(), 1) if plan.will else None
+        return wire.connect(plan.name, plan.version, plan.clean, 5, props, will, **(LOGIN if plan.features else {}))
 
     def _start(self, link: Wire, present: bool) -> None:
         """CONNACK: what the session still owes goes first, in its order."""

@@ -204,6 +204,7 @@ class World:
                  settings: Callable[[str], dict[str, Any]] = lambda address: {}) -> None:
         run("ip", "-batch", "-", text="link set lo up\nlink add br0 type bridge\n"
             f"addr add {SUBNET}.1/24 dev br0\nlink set br0 up\n")
+        self.folder = folder
         self._rules: dict[tuple[int, int], int] = {}
         secret = os.path.join(folder, "secret")
         with open(secret, "w", encoding="utf-8", opener=lambda p, f: os.open(p, f, 0o600)) as file:
@@ -225,6 +226,19 @@ class World:
 
     # ------------------------------------------------------------ the network between nodes
 
+    def delay(self, seconds: float) -> None:
+        """From now on a packet takes this long from one node to another, because the hub routes it through delay.c."""
+        program = os.path.join(self.folder, "delay")
+        run("gcc", "-O1", "-D_GNU_SOURCE", "-o", program, os.path.join(ROOT, "tests", "chaos", "delay.c"))
+        run("ip", "-batch", "-", text="tuntap add delay mode tun\nlink set delay up\nrule add iif br0 table 1\nroute add default dev delay table 1\n")
+        for name, value in (("ip_forward", 1), ("conf/all/rp_filter", 0), ("conf/delay/rp_filter", 0), ("conf/br0/rp_filter", 0)):
+            with open(f"/proc/sys/net/ipv4/{name}", "w", encoding="ascii") as file:
+                file.write(str(value))
+        subprocess.Popen([program, "delay", str(round(seconds * 1e6))], preexec_fn=lambda: _libc.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL))
+        for node in self.nodes:
+            run("ip", "-batch", "-", before=node.space.enter,
+                text="".join(f"route add {other.address} via {SUBNET}.1\n" for other in self.nodes if other is not node))
+
     def lose(self, source: int, target: int, percent: int) -> None:
         """So many of the packets on their way from one node to another are lost; 100 is a link that is cut, 0 a good one."""
         self._rules[source, target] = percent
@@ -236,7 +250,7 @@ class World:
 
     def _set_rules(self) -> None:
         lines = ["table bridge chaos", "delete table bridge chaos", "table bridge chaos {", "chain wires {",
-                 "type filter hook forward priority 0"]
+                 "type filter hook prerouting priority 0"]
         for (source, target), percent in self._rules.items():
             chance = "" if percent == 100 else f"numgen random mod 100 < {percent} "
             if percent:
