@@ -133,6 +133,7 @@ covey_library(NAME node_core SOURCES
   publisher.c
   queue/alarms.c
   queue/budget.c
+  queue/id_wait.c
   queue/limit.c
   queue/long_queue.c
   refusals.c

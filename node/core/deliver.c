@@ -126,6 +126,10 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
     if (!now) {
         if (persistent && how->qos && s->conn && q->inflight < s->inflight_max)
             s->conn->awaits_commit |= slot->hold || s->conn->out_held || seq >= q->reserved;
+        if (unlikely(sendq_lacks_id(q)) && s->conn && seq == q->sent) { /* no acknowledgement may follow */
+            s->conn->out_waits = 1;
+            conn_mark_dirty(s->conn);
+        }
         sendq_count_slot_in(q, slot);
         TELL(sh, queued, .session = s, .message = p, .qos = how->qos);
         return true;

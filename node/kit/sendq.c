@@ -126,6 +126,18 @@ void sendq_done(struct sendq *q, uint64_t seq)
     ring_shrink(&q->win);
 }
 
+void sendq_skip_id(struct sendq *q)
+{
+    CHECK(q->win.end == q->next && q->sent - sendq_low(q) == UINT16_MAX);
+    sendq_push(q, UINT32_MAX);
+    for (uint64_t seq = q->next - 1; seq > q->sent; seq--)
+        *ring_at(&q->win, seq) = *ring_at(&q->win, seq - 1);
+    struct slot *oldest = ring_at(&q->win, sendq_low(q));
+    *ring_at(&q->win, q->sent++) = *oldest;
+    *oldest = (struct slot){0};
+    sendq_done(q, sendq_low(q));
+}
+
 /* After a start, messages that had been sent count neither as queued nor as in flight until they are sent
  * again. */
 uint64_t sendq_unfinished(const struct sendq *q)

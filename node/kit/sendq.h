@@ -116,6 +116,8 @@ struct sendq {
     bool must_store;    /* a message cannot wait for its acknowledgement, see queue_may_wait() */
     bool is_damaged;    /* some of it could not be read back */
     bool is_waited_for; /* others hold back until there is room, see delayed.h */
+    uint32_t
+        id_due_s; /* monotonic: the end of the wait for a packet id, see queue/id_wait.h; 0: none waits */
 };
 
 struct sendq *sendq_new(uint64_t first_seq);
@@ -221,6 +223,14 @@ static inline const uint32_t *slot_ids(const struct slot *s)
 {
     return s->ids_n == 1 ? &s->ids.one : s->ids.many;
 }
+/* Whether the next message would get the packet id of the oldest one in flight. */
+static inline bool sendq_lacks_id(const struct sendq *q)
+{
+    return q->sent - sendq_low(q) >= UINT16_MAX;
+}
+/* Ends sendq_lacks_id() for a queue that is all in its window: the oldest message in flight takes the next
+ * number, which has the same packet id. The numbers of the waiting messages grow by one. */
+void sendq_skip_id(struct sendq *q);
 /* Marks it done and moves low past what is done. */
 void sendq_done(struct sendq *q, uint64_t seq);
 

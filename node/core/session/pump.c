@@ -8,6 +8,7 @@
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/publication.h"
 #include "node/core/publish_out.h"
+#include "node/core/queue/id_wait.h"
 #include "node/core/retain/delayed_pace.h"
 #include "node/core/session/queue_disk.h"
 #include "node/core/shard_i.h"
@@ -123,7 +124,13 @@ static bool queue_send(struct session *s)
                 return false;
             continue;
         }
-        if (seq - sendq_low(q) >= UINT16_MAX || !queue_fetch(s, seq))
+        if (unlikely(sendq_lacks_id(q))) {
+            if (!id_wait_begin(s))
+                return false;
+            continue;
+        }
+        q->id_due_s = 0;
+        if (!queue_fetch(s, seq))
             return false;
         struct slot *slot = ring_at(&q->win, seq);
         if (pass_over(s, slot, seq))

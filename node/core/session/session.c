@@ -243,7 +243,9 @@ void session_timer_start(struct session *s)
     }
     if (s->conn) {
         uint32_t rel_s = s->conn->settings->await_rel_timeout_s;
-        if (s->rx2 && s->rx2->n && rel_s)
+        if (s->q && s->q->id_due_s)
+            wheel_set(&sh->session_wheel, &s->timer, s->q->id_due_s * 1000ull);
+        else if (s->rx2 && s->rx2->n && rel_s)
             wheel_set(&sh->session_wheel, &s->timer, sh->now_ms + (uint64_t)rel_s * 1000);
         return;
     }

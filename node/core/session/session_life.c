@@ -8,6 +8,7 @@
 #include "node/core/history/life.h"
 #include "node/core/partition/broadcast.h"
 #include "node/core/partition/state.h"
+#include "node/core/queue/id_wait.h"
 #include "node/core/queue/long_queue.h"
 #include "node/core/roam/claim_tell.h"
 #include "node/core/session/bridge_queue.h"
@@ -175,7 +176,7 @@ static void sendq_rewind(struct sendq *q)
             slot->state = slot->msg ? SLOT_RESEND : SLOT_DONE;
     }
     q->sent = sendq_low(q);
-    q->inflight = 0;
+    q->inflight = q->id_due_s = 0;
 }
 
 void session_begin_anew(struct session *s)
@@ -313,7 +314,8 @@ void session_on_timer(struct session *s)
         return;
     }
     if (s->conn) {
-        await_rel_expire(s);
+        if (id_wait_on_timer(s))
+            await_rel_expire(s);
         return;
     }
     if (s->awaits_edge && partition_is_reopening(session_partition(s), s->shard->now_ms)) {
