@@ -15,10 +15,12 @@
 /* ---- a store and a loop that do everything at once; they stand in for the real ones ---------------- */
 
 static enum err result;
+static unsigned submitted, expected_posts;
 
 void writer_submit(struct writer *w, struct store_batch *batch, writer_done_fn *done, void *ctx)
 {
     (void)w;
+    submitted++;
     assert_false(store_batch_is_empty(batch));
     done(ctx, batch, result);
 }
@@ -26,6 +28,7 @@ void writer_submit(struct writer *w, struct store_batch *batch, writer_done_fn *
 void offload_expect(struct offload *o)
 {
     (void)o;
+    expected_posts++;
 }
 
 void offload_post(struct offload *o, void (*done)(void *arg), void *arg)
@@ -108,7 +111,10 @@ static void test_nothing_is_not_stored(void **state)
 {
     struct changes of = {.name = "test"};
     (void)state;
+    submitted = expected_posts = 0;
     change_submit(change_new(&of), NULL, NULL);
+    assert_int_equal(submitted, 0);
+    assert_int_equal(expected_posts, 0); /* the loop would wait for a result that never comes */
 }
 
 int main(void)

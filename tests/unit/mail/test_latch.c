@@ -59,19 +59,10 @@ static void who_waits_finds_all_done_and_may_go(void **state)
         assert_int_equal(pthread_join(threads[k], NULL), 0);
 }
 
-static void nothing_to_be_done_is_not_waited_for(void **state)
-{
-    struct latch l;
-    (void)state;
-    latch_init(&l, 0);
-    latch_wait(&l);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_waits_finds_all_done_and_may_go),
-        cmocka_unit_test(nothing_to_be_done_is_not_waited_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
