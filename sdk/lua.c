@@ -127,7 +127,7 @@ static void message_take(struct mosquitto_evt_message *m)
     size_t n;
     char *topic = changed("topic", m->topic, strlen(m->topic), &n);
     m->topic = topic ? topic : m->topic;
-    char *payload = changed("payload", m->payload, m->payloadlen, &n);
+    char *payload = changed("payload", m->payload ? m->payload : "", m->payloadlen, &n);
     if (payload) {
         m->payload = payload;
         m->payloadlen = (uint32_t)n;

@@ -16,6 +16,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.append(os.path.join(ROOT, "tests", "tidy"))
 
 import compile_commands  # noqa: E402
+import new_files  # noqa: E402
 
 BUILDS = [os.path.join(ROOT, "build", preset) for preset in ("asan", "dev")]
 BUILD = os.environ.get("COVEY_BUILD") or next((b for b in BUILDS if os.path.exists(os.path.join(b, "compile_commands.json"))), "")
@@ -54,7 +55,7 @@ def digest(entry):
     return hashlib.sha256(text).hexdigest()
 
 
-def lint(entry, is_without_analyzer):
+def lint(entry, is_without_analyzer, exempt):
     full_mark = os.path.join(KNOWN, digest(entry))
     mark = full_mark + ".without-analyzer" if is_without_analyzer else full_mark
     if os.path.exists(full_mark) or os.path.exists(mark):
@@ -68,6 +69,8 @@ def lint(entry, is_without_analyzer):
     if result.returncode == 0 or (found and found <= read_wrong()):
         open(mark, "w").close()
         return ""
+    if found and all(name in exempt and check != "clang-diagnostic-error" for name, check in found - read_wrong()):
+        return ""
     return result.stdout or result.stderr
 
 
@@ -76,7 +79,9 @@ def main():
     parser.add_argument("-k", metavar="NAME", default="", help="only files whose path contains NAME")
     parser.add_argument("--files-from", metavar="FILE", help="only those named in FILE, a line each; -: standard input")
     parser.add_argument("--without-analyzer", action="store_true", help="leave out the path analyzer")
+    parser.add_argument("--only-new", action="store_true", help="findings in the files of the first release do not count")
     args = parser.parse_args()
+    exempt = new_files.of_first_release(ROOT) if args.only_new else set()
     only = None
     if args.files_from:
         with (sys.stdin if args.files_from == "-" else open(args.files_from, encoding="utf-8")) as file:
@@ -92,7 +97,7 @@ def main():
                and (only is None or os.path.relpath(path, ROOT) in only)]
     passed = failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count() or 1) as pool:
-        for entry, problems in zip(entries, pool.map(lambda entry: lint(entry, args.without_analyzer), entries)):
+        for entry, problems in zip(entries, pool.map(lambda entry: lint(entry, args.without_analyzer, exempt), entries)):
             passed, failed = (passed, failed + 1) if problems else (passed + 1, failed)
             if problems:
                 print(f"FAIL {os.path.relpath(entry['file'], ROOT)}\n{problems}", flush=True)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Which C files clang-tidy reads in CI: every source that the first release did not have, and for each such header a source that
-includes it."""
+"""Which files CI lints: those that the first release did not have under any name. clang-tidy reads a new header through a
+source that includes it."""
 import re
 import subprocess
 
@@ -28,7 +28,18 @@ def to_lint(old: set[str], texts: dict[str, str]) -> list[str]:
     return sorted(chosen)
 
 
-def of_first_release(root: str) -> set[str]:
-    """Empty in a clone that lacks the commit."""
-    listing = subprocess.run(["git", "-C", root, "ls-tree", "-r", "--name-only", FIRST_RELEASE], capture_output=True, text=True, check=False)
-    return set(listing.stdout.splitlines())
+def of_first_release(root: str, commit: str = FIRST_RELEASE) -> set[str]:
+    """Today's names of the files of that commit. Empty in a clone that lacks it.
+
+    Renames are followed commit by commit: after many edits, git no longer recognises a file by its first content."""
+    def git(*words: str) -> list[str]:
+        return subprocess.run(["git", "-C", root, *words], capture_output=True, text=True, check=False).stdout.splitlines()
+    names = set(git("ls-tree", "-r", "--name-only", commit))
+    options = ("--find-renames", "-l0", "--diff-filter=DR", "--name-status")
+    for line in git("log", "--reverse", "--topo-order", "--format=", *options, f"{commit}..HEAD") + git("diff", *options, "HEAD"):
+        paths = line.split("\t")[1:]    # a deleted file has no second path
+        if paths and paths[0] in names:
+            names.remove(paths[0])
+            names.update(paths[1:])
+    # A file may also have moved in steps, of which none is a rename.
+    return names | set(git("diff", "--find-renames", "-l0", "--diff-filter=R", "--name-only", commit))
