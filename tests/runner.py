@@ -29,6 +29,7 @@ import traceback
 import xml.etree.ElementTree
 
 import failures
+import long_run
 from conformance import sanitizers
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -53,7 +54,7 @@ SCRIPTS = {
     "mutants": ("sim", ["--some"], "deliberate bugs that the simulators have to find: one for each, or those of -k"),
     "model": ("release", [], "the models of replicated sessions, checked by spin"),
     "deploy": ("release", [], "the image, three containers, the Debian package, the manifests for Kubernetes"),
-    "lint": ("asan", [], "clang-tidy on the files that the first release did not have, flake8, ESLint, types"),
+    "lint": ("asan", [], "clang-tidy and shellcheck on the files that the first release did not have, flake8, ESLint, types"),
     "programs": ("asan", [], "build the earlier releases and the variants that end-to-end tests start"),
 }
 # Parts of `quick` and `long`, and those that run only by name.
@@ -221,6 +222,7 @@ class Runner:
         self.built = {}
         self.build_locks = {}       # by preset: two rows may need the same one
         self.jobs = []      # those that are reported
+        self.long = long_run.LongRun(ROOT, LONG_RUN, args) if {"long", *long_run.parts_of(LONG_RUN)} & set(args.parts) else None
 
     def report(self, job, counts, junit=None):
         if counts.failed:
@@ -229,6 +231,9 @@ class Runner:
             self.total.add(counts)
             self.jobs.append(job)
             print(job.text(counts), end="", flush=True)
+            if self.long and not Job.is_cancelled:
+                is_passed = not counts.failed and bool(counts.passed or counts.checked)
+                self.long.store(job.name, is_passed, str(counts), time.monotonic() - job.started)
 
     # ------------------------------------------------------------ building
 
@@ -308,7 +313,7 @@ class Runner:
             for kind in self.kinds("asan"):
                 self.part(kind)
         elif name == "series":
-            self.ctest("long", "asan", "^long/", LONG)
+            self.ctest("series", "asan", "^long/", LONG)
         elif name == "tsan":
             self.ctest("tsan", "tsan", "^(" + "|".join(TSAN_KINDS) + ")/")
         elif name == "seeds":
@@ -317,7 +322,8 @@ class Runner:
             self.ctest(name, "asan", f"^{re.escape(name)}/")
 
     def steps(self, names):
-        return (functools.partial(self.part, name) for name in names)
+        """A generator, so that each part is weighed against --minutes when its turn has come."""
+        return (functools.partial(self.part, name) for name in names if not self.long or self.long.should_start(name))
 
     def row(self, steps):
         """Takes the steps one after the other. A fault of this program counts as a failed test."""
@@ -413,6 +419,7 @@ def arguments():
                "  tests/run e2e -k crash -- --kills 500")
     parser.add_argument("parts", nargs="*", metavar="PART")
     parser.add_argument("-k", metavar="NAME", help="only tests whose name contains NAME")
+    long_run.add_arguments(parser)
     argv, rest = sys.argv[1:], []
     if "--" in argv:
         argv, rest = argv[:argv.index("--")], argv[argv.index("--") + 1:]
@@ -425,11 +432,15 @@ def arguments():
             parser.error(f"there is no part {name!r}; there are: {' '.join([*SUITES, *texts])}")
     if rest and len(args.parts) != 1:
         parser.error("options behind -- need one part that they are for")
+    long_run.check_arguments(parser, args)
     return args
 
 
 def main():
     args = arguments()
+    runner = Runner(args)
+    if args.status or args.matrix:
+        return runner.long.print_status() if args.status else runner.long.print_matrix()
     is_quick = args.parts in (["quick"], ["smoke"])
     if subprocess.run([os.path.join(HERE, "install-deps"), *(["quick"] if is_quick else [])], check=False).returncode:
         return 1
@@ -438,18 +449,20 @@ def main():
         tempfile.TemporaryFile(dir=LOGS).close()
     except OSError as error:
         sys.exit(f"tests/run cannot write to {LOGS}: {error.strerror}. Does the folder belong to another user?")
-    started, machine_before, runner = time.monotonic(), machine_cpu_seconds(), Runner(args)
+    started, machine_before = time.monotonic(), machine_cpu_seconds()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     runner.run()
+    is_whole_long = runner.long and runner.long.is_whole
+    status = runner.long.print_status() if is_whole_long else 0
     cpu_seconds = sum(job.cpu_seconds for job in runner.jobs)
     print("".join(job.failures_text() for job in runner.jobs), end="")
     print(f"{'all':<16} {'':<36} {time.monotonic() - started:6.1f} s, {cpu_seconds:6.1f} s of processors"
           f" ({machine_cpu_seconds() - machine_before:.0f} s on the whole machine)")
-    if args.parts != ["build"] and not runner.total.failed and all(job.name.startswith("build-") for job in runner.jobs):
+    if args.parts != ["build"] and not is_whole_long and not runner.total.failed and all(job.name.startswith("build-") for job in runner.jobs):
         print("no test ran")
         runner.total.failed = 1
     print(runner.total)
-    return 1 if runner.total.failed else 0
+    return 1 if runner.total.failed else status
 
 
 if __name__ == "__main__":

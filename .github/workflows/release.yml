@@ -19,6 +19,11 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: long-*
+          merge-multiple: true
+          path: build/long
       - run: sudo env "PATH=$PATH" deploy/release build/dist
       - name: The tag names the version that was built
         run: test -e "build/dist/covey-${GITHUB_REF_NAME#v}.tgz"

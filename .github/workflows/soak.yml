@@ -34,12 +34,4 @@ jobs:
           name: soak-${{ matrix.preset }}
           path: results
   long:
-    name: tests/run long
-    runs-on: ubuntu-24.04
-    timeout-minutes: 300
-    steps:
-      - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0 # the tests of upgrades build earlier releases
-          persist-credentials: false
-      - run: .github/debian tests/run long
+    uses: ./.github/workflows/long.yml

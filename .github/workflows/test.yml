@@ -11,11 +11,11 @@ jobs:
   test:
     name: tests/run ${{ matrix.part }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ matrix.part == 'long' && 300 || 120 }}
+    timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:
-        part: ["", long, platforms, kubernetes]
+        part: ["", platforms, kubernetes]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -29,3 +29,5 @@ jobs:
         with:
           name: logs-${{ matrix.part || 'all' }}
           path: build/test-logs
+  long:
+    uses: ./.github/workflows/long.yml
