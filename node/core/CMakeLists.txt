@@ -15,6 +15,7 @@ covey_library(NAME node_core SOURCES
   access/gate_judge.c
   access/late.c
   access/login_order.c
+  access/mount_attrs.c
   access/own_acl.c
   access/owner.c
   access/parked.c

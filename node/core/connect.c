@@ -2,6 +2,7 @@
 #include "node/core/access/gate.h"
 #include "node/core/access/gate_ask.h"
 #include "node/core/access/login_order.h"
+#include "node/core/access/mount_attrs.h"
 #include "node/core/conn_i.h"
 #include "node/core/connack.h"
 #include "node/core/mount.h"
@@ -202,7 +203,10 @@ static struct session *session_get(struct conn *c, const struct connect *k, stru
     /* The subscriptions and messages of a tenant's session are of no use behind another mountpoint. */
     const bool is_remounted =
         s && c->settings->has_tenants && !bytes_eq(mount_prefix(s->mount), who->mountpoint);
-    if (s && (k->clean_start || is_of_deleted_user || is_remounted)) {
+    const bool has_other_attrs = s && mount_attrs_have_changed(s, c);
+    if (has_other_attrs)
+        will_drop(s);
+    if (s && (k->clean_start || is_of_deleted_user || is_remounted || has_other_attrs)) {
         COUNT(sh, SESSION_DISCARDED);
         session_end(s);
         s = NULL;

@@ -37,6 +37,7 @@ static void identity_message(Covey__Record__Identity *m, const struct record_ide
     m->credential = r->credential;
     m->login_name = data_of(r->login_name);
     m->attrs = data_of(r->attrs);
+    m->mount_attrs = data_of(r->mount_attrs);
     m->attrs_digest = r->attrs_digest;
     m->is_user_deleted = r->is_user_deleted;
 }
@@ -57,6 +58,7 @@ static struct record_identity identity_from(const Covey__Record__Identity *m)
                                     .credential = m->credential,
                                     .login_name = bytes_from(m->login_name),
                                     .attrs = bytes_from(m->attrs),
+                                    .mount_attrs = bytes_from(m->mount_attrs),
                                     .attrs_digest = m->attrs_digest,
                                     .is_user_deleted = m->is_user_deleted};
 }

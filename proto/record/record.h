@@ -20,7 +20,7 @@ enum owner_proof {
 struct record_identity {
     bool is_known;
     bool is_superuser, has_acl, is_acl_whole, is_user_deleted;
-    struct bytes address, cert_name, listener, acl, login_name, attrs;
+    struct bytes address, cert_name, listener, acl, login_name, attrs, mount_attrs;
     uint32_t attrs_digest;
     uint64_t edge, credential;
 };

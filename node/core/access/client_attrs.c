@@ -27,7 +27,7 @@ struct client_values conn_values(const struct conn *c, struct bytes client_id, s
 
 /* ---- changes of the settings ---- */
 
-static const struct settings *listener_named(const struct settings *node, struct bytes name)
+const struct settings *listener_named(const struct settings *node, struct bytes name)
 {
     for (uint32_t i = 0; i < node->listeners_n; i++)
         if (bytes_eq(bytes_str(node->listeners[i].listener), name))

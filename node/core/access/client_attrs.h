@@ -23,6 +23,8 @@ uint32_t attr_templates_digest(const struct settings *listener);
 /* Returns the templates that have made the session's attributes. p is NULL if this node does not have them.
  */
 struct bytes session_attr_templates(const struct session *s);
+/* Returns the listener of a node's settings that has this name, or NULL. */
+const struct settings *listener_named(const struct settings *node, struct bytes name);
 /* Returns this node's listener with the name of that of the session's last login, or NULL. */
 const struct settings *session_listener_find(const struct session *s);
 /* Returns true if the session is offline, and its client may get other attributes at its next login. */

@@ -3,6 +3,14 @@
 
 #include <stdlib.h>
 
+static struct bytes gate_ident_mount_attrs(const struct gate_ident *i)
+{
+    if (!i->has_mount_attrs)
+        return bytes_of(NULL, 0);
+    const size_t names_n = (size_t)i->cert_name_n + i->listener_n + 1 + i->login_name_n;
+    return bytes_str((const char *)i->text + names_n + (i->attrs_digest ? gate_ident_attrs(i).n + 1 : 0));
+}
+
 struct record_identity gate_ident_record(const struct gate_ident *i)
 {
     if (!i || i->is_partial)
@@ -20,6 +28,7 @@ struct record_identity gate_ident_record(const struct gate_ident *i)
         .credential = credential_pack(i->credential),
         .login_name = bytes_of(i->text + i->cert_name_n + i->listener_n + 1, i->login_name_n),
         .attrs = gate_ident_attrs(i),
+        .mount_attrs = gate_ident_mount_attrs(i),
         .attrs_digest = i->attrs_digest,
         .is_user_deleted = i->is_user_deleted};
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/conn.h"
 #include "node/core/access/client_attrs.h"
+#include "node/core/access/mount_attrs.h"
 #include "node/core/access/tenant.h"
 #include "node/core/clock/own_time.h"
 #include "node/core/access/gate_i.h"
@@ -36,8 +37,9 @@ static struct bytes listener_of(const struct conn *c)
 static void ident_set(struct session *s, const struct record_identity *r, struct acl *own)
 {
     const size_t attrs_n = r->attrs_digest ? (size_t)r->attrs.n + 1 : 0;
+    const size_t mount_attrs_n = r->mount_attrs.n ? (size_t)r->mount_attrs.n + 1 : 0;
     struct gate_ident *i =
-        mem_alloc(sizeof *i + r->cert_name.n + r->listener.n + 1 + r->login_name.n + attrs_n);
+        mem_alloc(sizeof *i + r->cert_name.n + r->listener.n + 1 + r->login_name.n + attrs_n + mount_attrs_n);
     *i = (struct gate_ident){.number = ++s->shard->gate.ident_next,
                              .edge = r->edge,
                              .has_address = r->address.n == ACL_ADDRESS_N,
@@ -46,6 +48,7 @@ static void ident_set(struct session *s, const struct record_identity *r, struct
                              .listener_n = (uint16_t)r->listener.n,
                              .login_name_n = (uint16_t)r->login_name.n,
                              .attrs_digest = r->attrs_digest,
+                             .has_mount_attrs = mount_attrs_n != 0,
                              .is_partial = !r->is_known,
                              .is_user_deleted = r->is_user_deleted,
                              .credential = credential_unpack(r->credential),
@@ -57,6 +60,8 @@ static void ident_set(struct session *s, const struct record_identity *r, struct
     end = bytes_put(end + 1, r->login_name);
     if (attrs_n)
         *bytes_put(end, r->attrs) = 0;
+    if (mount_attrs_n)
+        *bytes_put(end + attrs_n, r->mount_attrs) = 0;
     gate_ident_free(s->ident);
     s->ident = i;
 }
@@ -64,6 +69,7 @@ static void ident_set(struct session *s, const struct record_identity *r, struct
 static void ident_set_of_conn(struct session *s, const struct conn *c, uint64_t edge)
 {
     uint8_t address[ACL_ADDRESS_N];
+    char *mount_attrs = session_is_persistent(s) && !s->is_proxy ? mount_attrs_new(s, c) : NULL;
     const struct record_identity r = {
         .is_known = true,
         .is_superuser = c->is_superuser,
@@ -71,11 +77,13 @@ static void ident_set_of_conn(struct session *s, const struct conn *c, uint64_t 
         .cert_name = cert_name_of(c),
         .listener = listener_of(c),
         .attrs = conn_attrs(c),
+        .mount_attrs = bytes_str(mount_attrs),
         .attrs_digest = attr_templates_digest(c->settings),
         .edge = edge,
         .credential = credential_pack(c->credential),
         .login_name = bytes_str(conn_extra(c)->login_name)};
     ident_set(s, &r, acl_ref(conn_extra(c)->acl));
+    free(mount_attrs);
 }
 
 /* The gate hides $SYS from tenants, so it judges their sessions also without an ACL. */

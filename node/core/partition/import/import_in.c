@@ -5,6 +5,7 @@
 
 #include "node/core/backlog/backlog.h"
 #include "node/core/backlog/member.h"
+#include "node/core/access/mount_attrs.h"
 #include "node/core/access/owner.h"
 #include "node/core/deliver.h"
 #include "node/core/history/life.h"
@@ -18,6 +19,7 @@
 #include "node/core/session/persist.h"
 #include "node/core/session/queue_chunk.h"
 #include "node/core/session/session_record.h"
+#include "node/core/session/will.h"
 #include "storage/walk.h"
 
 enum { KEY_BYTES = 16, MARK_BYTES = 26 };
@@ -97,6 +99,7 @@ static void session_merge(struct intake *t)
     struct session *s = t->session;
     if (s->is_history)
         history_on_merge(s, &t->record);
+    mount_attrs_merge(s, &t->record.identity);
     COUNT(s->shard, SESSION_MERGED);
     __atomic_fetch_add(&s->shard->node->peers.sessions_merged, 1, __ATOMIC_RELAXED);
     if (s->conn || (s->awaits_edge && s->since_ms > t->record.offline_since_ms))
@@ -106,14 +109,31 @@ static void session_merge(struct intake *t)
     s->since_ms = t->record.offline_since_ms > s->since_ms ? t->record.offline_since_ms : s->since_ms;
 }
 
+/* Of two sessions whose mountpoints have different attributes, the one that was used last stays. Returns
+ * false if that is the replicated one. */
+static bool attrs_conflict_resolve(struct intake *t)
+{
+    struct session *s = t->session;
+    if (!mount_attrs_conflict(s, &t->record.identity))
+        return true;
+    if (s->conn || (t->record.offline_since_ms && s->since_ms > t->record.offline_since_ms))
+        return false;
+    COUNT(s->shard, SESSION_DISCARDED);
+    will_drop(s);
+    session_end(s);
+    t->session = NULL;
+    return true;
+}
+
 /* For the first piece, and the first after the client has used its local session again. False: refused. */
 static bool session_begin(struct intake *t)
 {
     const struct owner who = owner_of_record(&t->record);
-    const bool is_new = !t->session;
     /* A backlog's user and mountpoint are those of any of its workers, and may differ between the copies. */
-    if (!is_new && !t->session->is_backlog && !owner_lets(t->session, &who))
+    if (t->session && !t->session->is_backlog &&
+        (!owner_lets(t->session, &who) || !attrs_conflict_resolve(t)))
         return false;
+    const bool is_new = !t->session;
     if (is_new)
         session_make(t);
     else
