@@ -282,6 +282,25 @@ class Reviews(SourceCase, PartitionCase):
         self.store.ask(f"UPDATE mqtt_user SET password_hash = '{sha256('peppernext')}' WHERE username = 'lea'")
         self.assertEqual([self.code(node, "lea", password) for password in (b"next", b"secret")], [0, 0x86])
 
+    def test_denied_packets_starve_no_refresh(self) -> None:
+        """Each reading takes 20 ms and finds another entry, so every denied packet causes one: enough for eight minutes."""
+        query = ("SELECT permission, action, topic FROM mqtt_acl WHERE username = ${username} "
+                 "UNION ALL SELECT 'allow', 'all', random()::text FROM pg_sleep(0.02)")
+        self.user("noisy")
+        for name, interval in (("requested", "1d"), ("periodic", "1s")):
+            with self.subTest(name):
+                node = self.node_with(acl_query=query, refresh_interval=interval)
+                self.user(name)
+                client = self.login(node, name)
+                for noisy in [self.login(node, "noisy") for _ in range(48)]:
+                    noisy.send(wire.publish("x", b"") * 500)
+                until(lambda: node.counted("authorization.deny.publish") > 48, 40, node.log)
+                self.store.delete(name)
+                if name == "requested":
+                    node.ask("auth", "refresh", name)
+                client.expect_disconnect(DENIED, timeout=40)
+                node.stop()
+
     def test_new_rights_and_a_deletion_outlast_a_failover(self) -> None:
         nodes = self.replicated(self.settings())
         self.await_spread(nodes)

@@ -19,12 +19,12 @@ struct gate_ident {
     uint16_t listener_n;
     uint16_t login_name_n;
     bool has_address : 1;
-    bool is_superuser : 1;       /* no rule concerns it */
-    bool is_partial : 1;         /* only its names are known: an older release has stored the session */
-    bool is_user_deleted : 1;    /* see struct own_rights */
-    bool has_mount_attrs : 1;    /* `text` ends with the list of mount_attrs.h and a NUL */
-    bool is_review_outdated : 1; /* something has changed since the review began */
-    uint8_t review_queues;       /* a bit for each enum review_lane_id in which the session waits */
+    bool is_superuser : 1;     /* no rule concerns it */
+    bool is_partial : 1;       /* only its names are known: an older release has stored the session */
+    bool is_user_deleted : 1;  /* see struct own_rights */
+    bool has_mount_attrs : 1;  /* `text` ends with the list of mount_attrs.h and a NUL */
+    uint8_t review_queues : 4; /* a bit for each enum review_lane_id in which the session waits */
+    uint8_t next_queues : 4;   /* the same, for those that it enters after the review that is under way */
     uint32_t attrs_digest; /* see client_attrs.h; unless it is 0, the attributes and a NUL follow the names */
     uint32_t readings_full_s; /* when its token bucket is full again, see review_denial.c */
     struct credential credential;

@@ -26,7 +26,7 @@ struct review {
     uint32_t shard;
     bool is_connected;
     bool is_of_other_node; /* the client has logged in there, perhaps by another password file */
-    bool is_urgent;        /* a packet waits for the answer */
+    uint8_t lane;          /* enum review_lane_id */
 
     /* The present rights, which the answer changes. It has a reference to the ACL. */
     struct own_rights rights;
@@ -35,9 +35,8 @@ struct review {
     bool is_incomplete;  /* a user source has failed, or has not been asked */
 
     struct list link; /* for whoever answers */
-    /* Only the shard touches these. */
+    /* Only the shard touches the session. */
     struct session *session; /* NULL: it has ended, or has another login by now */
-    uint8_t lane;            /* see review_walk.c */
     uint8_t data[];
 };
 

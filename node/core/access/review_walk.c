@@ -66,6 +66,8 @@ bool review_needs_sources(const struct session *s)
 
 /* ---- lanes ---- */
 
+enum { REVIEW_QUEUES_MASK = (2 << REVIEW_RETRY) - 1 };
+
 static void queue_push(struct review_lane *l, uint32_t place)
 {
     if (l->at > l->n / 2) {
@@ -85,10 +87,20 @@ static void queue_add(struct session *s, enum review_lane_id id)
     gate_client(s->shard, s); /* makes s->ident */
     if (s->ident->review_queues >> id & 1)
         return;
-    s->ident->review_queues |= (uint8_t)(1u << id);
+    s->ident->review_queues |= 1u << id & REVIEW_QUEUES_MASK;
     queue_push(l, place_of(s));
-    if (id == REVIEW_DUE)
+    if (id != REVIEW_RETRY)
         l->end = l->n;
+}
+
+/* The session's review that is under way may have read its rows too early for this lane. */
+static void queue_add_later(struct session *s, enum review_lane_id id)
+{
+    if (id == REVIEW_PACKETS)
+        id = REVIEW_DENIED;
+    else if (id >= REVIEW_RETRY)
+        id = REVIEW_DUE;
+    s->ident->next_queues |= 1u << id & REVIEW_QUEUES_MASK;
 }
 
 /* A walk that is under way goes once round from where it is. */
@@ -126,12 +138,12 @@ static uint32_t walk_next(struct shard *sh, struct review_lane *l)
 static struct session *lane_next(struct shard *sh, enum review_lane_id id)
 {
     struct review_lane *l = &sh->reviews.lanes[id];
-    const bool is_queue = id == REVIEW_DUE || id == REVIEW_RETRY;
+    const bool is_queue = id <= REVIEW_RETRY;
     struct session *s = session_at(sh, is_queue ? l->places[l->at++] : walk_next(sh, l));
     if (s && is_queue) {
         if (!s->ident || !(s->ident->review_queues >> id & 1))
             return NULL;
-        s->ident->review_queues &= (uint8_t) ~(1u << id);
+        s->ident->review_queues &= ~(1u << id) & REVIEW_QUEUES_MASK;
     }
     if (id == REVIEW_BANNED || id == REVIEW_ATTRS)
         return s && s->conn && !session_is_inactive(s) ? s : NULL;
@@ -149,12 +161,12 @@ static void sources_ask(struct session *s, enum review_lane_id id)
     const struct vet_ops *ops = sh->node->conf.vet;
     gate_client(sh, s);
     if (s->ident->reviewed) {
-        s->ident->is_review_outdated = true;
+        queue_add_later(s, id);
         return;
     }
     struct review *r = review_new(s);
-    r->is_urgent = id == REVIEW_PACKETS || review_denial_waits(s);
-    r->lane = (uint8_t)(r->is_urgent ? REVIEW_PACKETS : id);
+    s->ident->review_queues &= REVIEW_QUEUES_MASK & ~(1u << REVIEW_DENIED); /* this review serves for it */
+    r->lane = (uint8_t)(review_denial_waits(s) ? REVIEW_PACKETS : id);
     sh->reviews.lanes[r->lane].under_way++;
     ops->review_later(ops->ctx, r);
 }
@@ -164,7 +176,7 @@ static void review_here(struct session *s)
     struct shard *sh = s->shard;
     const uint32_t place = place_of(s);
     if (s->ident && s->ident->reviewed)
-        s->ident->is_review_outdated = true;
+        queue_add_later(s, REVIEW_DUE);
     if (!review_now(s) && session_at(sh, place))
         queue_add(s, REVIEW_DUE);
 }
@@ -268,6 +280,20 @@ void reviews_tick(struct shard *sh)
     lanes_run(sh);
 }
 
+/* Queues the reviews that are to follow this answer. */
+static void queues_add_next(struct session *s, const struct review *r)
+{
+    const bool has_waiting_packet = r->lane != REVIEW_PACKETS && review_denial_waits(s);
+    if (has_waiting_packet || (r->refusal && r->is_connected))
+        queue_add(s, REVIEW_DUE);
+    else if (r->is_incomplete)
+        queue_add(s, REVIEW_RETRY);
+    for (enum review_lane_id id = 0; id < REVIEW_RETRY; id++)
+        if (s->ident->next_queues >> id & 1)
+            queue_add(s, id);
+    s->ident->next_queues = 0;
+}
+
 /* A failed question keeps its place in the window until the next tick, which paces a walk in an outage. */
 void reviews_on_answer(struct shard *sh, void *review)
 {
@@ -277,12 +303,8 @@ void reviews_on_answer(struct shard *sh, void *review)
     l->under_way--;
     l->failed += r->is_incomplete;
     if (s) {
-        if (s->ident->is_review_outdated || (r->refusal && r->is_connected))
-            queue_add(s, REVIEW_DUE);
-        else if (r->is_incomplete)
-            queue_add(s, REVIEW_RETRY);
-        s->ident->is_review_outdated = false;
-        if (r->is_urgent)
+        queues_add_next(s, r);
+        if (r->lane == REVIEW_PACKETS)
             review_denial_end(s, &r->rights);
     }
     review_end(r);
@@ -341,7 +363,7 @@ bool review_hurry(struct session *s)
     if (has_room)
         sources_ask(s, REVIEW_PACKETS);
     else
-        queue_add(s, REVIEW_DUE);
+        queue_add(s, REVIEW_DENIED);
     return has_room;
 }
 
@@ -366,7 +388,7 @@ void reviews_refresh(struct shard *sh, void *refresh)
             continue;
         x->clients += s->conn != NULL;
         if (x->username.p)
-            queue_add(s, REVIEW_DUE);
+            queue_add(s, REVIEW_REQUESTED);
     }
     x->is_done = x->place >= places_end(sh);
     lanes_run(sh);

@@ -33,8 +33,8 @@ void reviews_on_load(struct shard *sh);                          /* a partition'
 
 /* Returns true if user sources may have rights for the session. */
 bool review_needs_sources(const struct session *s);
-/* Starts a review for a packet, ahead of all others. Returns false if too many packets wait already; the
- * review then comes soon. */
+/* Starts a review for a packet. Returns false if too many packets wait already; the review then comes later.
+ */
 bool review_hurry(struct session *s);
 
 /* A request to read the rows of a user's sessions again. It begins as zeros, except for the name. */

@@ -26,9 +26,12 @@ struct vets {
     uint64_t next;
 };
 
-/* The first two lanes are queues of sessions, and the next five walk all sessions. */
+/* The first four lanes are queues of sessions, and the next five walk all sessions. User sources serve the
+ * lanes in turns, so a long lane holds up no other. */
 enum review_lane_id {
-    REVIEW_DUE,
+    REVIEW_REQUESTED, /* an operator has named the user */
+    REVIEW_DUE,       /* the session may have missed a change */
+    REVIEW_DENIED,    /* a packet was denied, and does not wait */
     REVIEW_RETRY,     /* a user source has failed */
     REVIEW_LOCAL,     /* users of password files and of the built-in database; it asks no source */
     REVIEW_BANNED,    /* connections, against the bans */

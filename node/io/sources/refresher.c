@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/sources/refresher.h"
 
+#include "node/core/access/state.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -17,21 +18,37 @@ struct refresher {
     uint32_t threads_n;
     pthread_mutex_t lock; /* for all below */
     pthread_cond_t wake, stop;
-    struct list urgent, routine;
+    struct list lanes[REVIEW_LANES];
+    uint32_t last_lane; /* the last one that has had a turn, other than REVIEW_PACKETS */
+    bool was_packet;    /* the last turn was that of REVIEW_PACKETS */
     bool is_stopping;
 };
 
 void refresher_push(struct refresher *r, struct review *review)
 {
     pthread_mutex_lock(&r->lock);
-    list_push(review->is_urgent ? &r->urgent : &r->routine, &review->link);
+    list_push(&r->lanes[review->lane], &review->link);
     pthread_cond_signal(&r->wake);
     pthread_mutex_unlock(&r->lock);
 }
 
+static uint32_t lane_choose(struct refresher *r)
+{
+    if (!r->was_packet && !list_is_empty(&r->lanes[REVIEW_PACKETS]))
+        return REVIEW_PACKETS;
+    for (uint32_t i = 0; i < REVIEW_PACKETS; i++) {
+        r->last_lane = (r->last_lane + 1) % REVIEW_PACKETS;
+        if (!list_is_empty(&r->lanes[r->last_lane]))
+            return r->last_lane;
+    }
+    return REVIEW_PACKETS;
+}
+
 static struct review *review_pop(struct refresher *r)
 {
-    struct list *l = list_pop(list_is_empty(&r->urgent) ? &r->routine : &r->urgent);
+    const uint32_t lane = lane_choose(r);
+    struct list *l = list_pop(&r->lanes[lane]);
+    r->was_packet = l && lane == REVIEW_PACKETS;
     return l ? container_of(l, struct review, link) : NULL;
 }
 
@@ -96,8 +113,8 @@ struct refresher *refresher_new(struct hook_pools *sets,
     pthread_mutex_init(&r->lock, NULL);
     pthread_cond_init(&r->wake, NULL);
     pthread_cond_init(&r->stop, NULL);
-    list_init(&r->urgent);
-    list_init(&r->routine);
+    for (uint32_t i = 0; i < REVIEW_LANES; i++)
+        list_init(&r->lanes[i]);
     return r;
 }
 

@@ -22,7 +22,8 @@ MUST_USE enum err refresher_start(struct refresher *r);
 void refresher_stop(struct refresher *r);
 void refresher_free(struct refresher *r); /* no shard runs any more */
 
-/* Takes the review. An urgent one overtakes the others. Any thread. */
+/* Takes the review. Packets that wait get every second turn, and the other lanes share the rest equally. A
+ * lane without reviews gives up its turn. Any thread. */
 void refresher_push(struct refresher *r, struct review *review);
 
 #endif

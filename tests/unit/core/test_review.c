@@ -16,6 +16,7 @@
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "node/rights/acl.h"
+#include "proto/base/mem.h"
 
 enum { DENIED = 0x87, NOBODY_HEARS = 0x10, MANY = 1000 };
 
@@ -36,7 +37,8 @@ static struct acl *rows_read(void)
 
 static enum vet_verdict on_ask(void *ctx, const struct vet_ask *q, struct vet_answer *out, uint32_t **is_gone)
 {
-    (void)ctx, (void)q, (void)is_gone;
+    (void)ctx, (void)is_gone;
+    out->username = mem_dup(q->client_id.p, q->client_id.n);
     out->credential.kind = source.has_local_users ? CREDENTIAL_BUILT_IN : CREDENTIAL_SOURCE;
     out->acl = source.has_local_users ? NULL : rows_read();
     out->has_source_rights = true;
@@ -267,6 +269,40 @@ static void a_client_that_is_always_denied_seldom_waits_and_never_for_long(void 
     broker_free(b);
 }
 
+/* Answers in order, and returns how many questions come before the next one about this client. */
+static unsigned answer_up_to(struct broker *b, const struct client *c)
+{
+    for (unsigned n = 0;; n++) {
+        struct review *r = question_take();
+        const bool is_found = r->session == c->conn.session;
+        reviews_on_answer(b->sh, r);
+        if (is_found)
+            return n;
+    }
+}
+
+static void a_request_for_a_user_does_not_queue_behind_denied_clients(void **state)
+{
+    (void)state;
+    struct broker *b = reviewing_broker();
+    struct client *clients = many_open(b), named;
+    client_open(b, &named, &(struct connect_how){.id = "anna", .version = V5, .clean = true});
+    for (unsigned i = 0; i < MANY; i++)
+        publish_try(&clients[i], "closed");
+    for (unsigned i = 0; i < 2; i++) { /* the second request finds the first one under way */
+        reviews_refresh(b->sh, &(struct refresh){.username = bytes_str("anna")});
+        source.rows = "source db\nallow all all new\n";
+    }
+    assert_in_range(answer_up_to(b, &named), 0, MANY / 10);
+    assert_false(has_rows(&named));
+    assert_in_range(answer_up_to(b, &named), 0, MANY / 10);
+    assert_true(has_rows(&named));
+    answer_all(b);
+    assert_true(has_rows(&clients[MANY - 1]));
+    client_lose(&named);
+    many_free(b, clients);
+}
+
 static void a_new_user_is_told_from_a_restored_one(void **state)
 {
     (void)state;
@@ -305,6 +341,7 @@ int main(void)
         cmocka_unit_test(a_failed_review_is_repeated_after_a_pause),
         cmocka_unit_test(a_denied_packet_waits_for_a_reading_that_begins_after_it),
         cmocka_unit_test(a_client_that_is_always_denied_seldom_waits_and_never_for_long),
+        cmocka_unit_test(a_request_for_a_user_does_not_queue_behind_denied_clients),
         cmocka_unit_test(a_new_user_is_told_from_a_restored_one),
         cmocka_unit_test(a_credential_keeps_its_stored_form),
     };
