@@ -224,7 +224,7 @@ static bool fresh_make(struct reload *r, const struct generation *g, struct fres
     f->rules.keeps_text = r->keeps_files;
     f->authn = authn_conf_of(g->conf, r->log);
     f->users = r->keeps_files ? authn_keep(r->parts.authn, &f->authn) : NULL;
-    const char *loss = tenants_loss_check(r->now->conf, g->conf, NULL);
+    const char *loss = tenants_loss_check(r->now->conf, g->conf, TENANTS_RELOAD);
     if (loss)
         r->result.fault = config_arena_printf(r->arena, "%s\n", loss);
     else if (acl_read(r->parts.acl_file, &f->rules, &f->acl, &fault) != OK)
@@ -411,8 +411,9 @@ char *reload_check(struct reload *r, const json_t *stored, const char *key)
         conf = config_load(&source, &report);
     }
     const char *fault = conf ? fault_find(r, conf, key) : fault_text(r, &report);
+    const enum tenants_change of_key = json_object_get(stored, key) ? TENANTS_SET : TENANTS_RELOAD;
     if (conf && !fault)
-        fault = tenants_loss_check(r->now->conf, conf, json_object_get(stored, key));
+        fault = tenants_loss_check(r->now->conf, conf, *key ? of_key : TENANTS_IMPORT);
     char *copy = fault ? mem_dup(fault, strcspn(fault, "\n")) : NULL;
     config_free(conf);
     free(file.text);

@@ -41,7 +41,7 @@ struct reload_parts {
 void reload_start(struct reload *r, const struct reload_parts *parts);
 /* The result lives until the next one. For admin_conf.reload. */
 const struct admin_reload *reload_run(struct reload *r, const struct json_t *stored);
-/* For admin_conf.settings_check. */
+/* For admin_conf.settings_check. The key of an import is "". */
 char *reload_check(struct reload *r, const struct json_t *stored, const char *key);
 
 #endif

@@ -40,7 +40,7 @@ static json_t *tenant_listeners(const struct config *conf)
 }
 
 /* Takes `before`. */
-static const char *loss_find(json_t *before, const struct config *next, const json_t *new_value)
+static const char *loss_find(json_t *before, const struct config *next, enum tenants_change change)
 {
     const char *fault = NULL;
     for (size_t i = 0; !fault && i < next->listeners_n; i++) {
@@ -50,7 +50,10 @@ static const char *loss_find(json_t *before, const struct config *next, const js
         const struct config_item *item = attrs_item(next, l);
         const bool is_empty_map = *item->text && !l->client_attrs.list;
         const bool is_key_lost = item->origin == CONFIG_FROM_DEFAULT && json_bool(before, l->id, false);
-        if (!is_empty_map && (new_value || item_is_local(item) || is_key_lost))
+        if (change == TENANTS_IMPORT)
+            fault =
+                config_arena_printf(next->arena, "it would turn off the tenants of the listener %s", l->id);
+        else if (!is_empty_map && (change == TENANTS_SET || item_is_local(item) || is_key_lost))
             fault = config_arena_printf(next->arena,
                                         "%s: the listener %s would lose its tenants: keep the attribute "
                                         "tenant, or first set client_attrs to {} to turn tenants off",
@@ -60,9 +63,10 @@ static const char *loss_find(json_t *before, const struct config *next, const js
     return fault;
 }
 
-const char *tenants_loss_check(const struct config *now, const struct config *next, const json_t *new_value)
+const char *tenants_loss_check(const struct config *now, const struct config *next,
+                               enum tenants_change change)
 {
-    return loss_find(tenant_listeners(now), next, new_value);
+    return loss_find(tenant_listeners(now), next, change);
 }
 
 const char *tenants_loss_check_start(const struct config *next)
@@ -70,7 +74,7 @@ const char *tenants_loss_check_start(const struct config *next)
     const char *path = tenants_path(next);
     json_t *before = access(path, F_OK) == 0 ? json_load_file(path, 0, NULL) : json_object();
     if (json_is_object(before))
-        return loss_find(before, next, NULL);
+        return loss_find(before, next, TENANTS_RELOAD);
     json_decref(before);
     return config_arena_printf(next->arena, "%s: cannot be read: check client_attrs, and delete this file",
                                path);

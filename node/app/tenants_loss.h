@@ -10,10 +10,15 @@
 
 struct log_sink;
 
-/* Each returns why `next` is refused, in the arena of `next`, or NULL. new_value: of a cluster setting that
- * is being set, or NULL. Settings from other nodes were checked there. */
+enum tenants_change {
+    TENANTS_RELOAD, /* also the removal of a cluster setting; settings from other nodes were checked there */
+    TENANTS_SET,    /* a cluster setting gets a value */
+    TENANTS_IMPORT, /* an import may not turn tenants off, even with {} */
+};
+
+/* Each returns why `next` is refused, in the arena of `next`, or NULL. */
 const char *tenants_loss_check(const struct config *now, const struct config *next,
-                               const struct json_t *new_value);
+                               enum tenants_change change);
 const char *tenants_loss_check_start(const struct config *next);
 
 /* Updates the file for a configuration that has come into force, and logs a failure. */

@@ -312,6 +312,59 @@ class TurningOn(TenantsCase):
         node.start()
 
 
+class Imports(TenantsCase):
+    def without_tenants(self) -> dict[str, Any]:
+        return {key: value for key, value in self.settings({}).items() if key != "mqtt.client_attrs"}
+
+    def export(self, key: str, value: object) -> str:
+        """The file has another setting too, which the import has to take."""
+        self.turn += 1
+        path = self.path(f"export{self.turn}")
+        self.ctl("config", "set", key, json.dumps(value))
+        self.ctl("config", "set", "mqtt.max_inflight", "7")
+        self.ctl("export", path)
+        self.ctl("config", "unset", key)
+        return path
+
+    def check_left_out(self, path: str, key: str, *ports: int) -> None:
+        self.ctl("config", "unset", "mqtt.max_inflight")
+        self.assertRegex(self.ctl("import", path), f"1 cluster settings\nLeft out: the cluster setting {key}, .*tenants.*\n$")
+        until(lambda: all("7" in node.ask("config", "get", "mqtt.max_inflight") for node in self.nodes), WAIT, self.nodes[0].log)
+        for port in ports:
+            with Raw(port=port, timeout=WAIT) as client:
+                client.connect("dev", username="anna", password=self.token({"sub": "anna", "org": "acme", "exp": 2**32}))
+                self.ctl("clients", "show", "$tenant/acme/dev")
+
+    def test_a_listener_keeps_its_tenants(self) -> None:
+        self.nodes, port, key = [self.node(self.without_tenants())], Port(), "listeners.tcp.dev"
+        self.addCleanup(port.free)
+        listener = {"bind": f"127.0.0.1:{port.number}"}
+        paths = [self.export(key, {**listener, **more}) for more in ({}, {"client_attrs": {}}, {"client_attrs": {"site": "x"}}, {"enable": False})]
+        same = self.export(key, {**listener, "client_attrs": ATTRS})
+        self.assertNotIn("Left out", self.ctl("import", same) + self.ctl("import", same))
+        for path in paths:
+            self.check_left_out(path, key, port.number)
+        self.ctl("config", "set", "mqtt.client_attrs", json.dumps(ATTRS))
+        self.assertNotIn("Left out", self.ctl("import", paths[0]), "the listener inherits the tenants")
+
+    def test_the_tenants_of_a_file_stay(self) -> None:
+        node, key = self.node(self.without_tenants()), "listeners.tcp.default.client_attrs"
+        self.nodes = [node]
+        paths = [self.export(key, value) for value in ({}, {"site": "x"})]
+        node.configure(self.settings({}))
+        self.ctl("reload")
+        for path in paths:
+            self.check_left_out(path, key, node.port)
+
+    def test_three_nodes_keep_their_tenants_though_the_importing_one_has_none(self) -> None:
+        back_end = {f"listeners.{kind}.default.client_attrs": "{}" for kind in ("tcp", "ssl", "ws", "wss", "unix")}
+        self.nodes = list(self.cluster(3, self.without_tenants(), each={0: back_end}))
+        files = [(self.export(key, value), key) for key in ("mqtt.client_attrs", "listeners.tcp.default.client_attrs") for value in ({"site": "x"}, {})]
+        self.ctl("config", "set", "mqtt.client_attrs", json.dumps(ATTRS))
+        for path, key in files:
+            self.check_left_out(path, key, *(node.port for node in self.nodes[1:]))
+
+
 class Operators(TenantsCase):
     DEV = "$tenant/acme/dev"
 

@@ -5,7 +5,9 @@
 #include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_table.h"
 #include "proto/base/mem.h"
+#include "proto/topic/attrs.h"
 
+#include <fnmatch.h>
 #include <stdlib.h>
 
 void setting_import_add(struct setting_import *i, struct bytes entry)
@@ -61,12 +63,44 @@ static bool changes_history(const struct setting_table *t, const char *key, cons
            !bytes_eq(json_bytes(last, "section"), json_bytes(imported, "section"));
 }
 
+/* Returns the client_attrs in the value of a setting, as a map or a string, or NULL if it sets none. */
+static const json_t *client_attrs_in(const char *key, const json_t *value)
+{
+    if (setting_section_kind(key) == SECTION_LISTENER)
+        value = json_object_get(value, "client_attrs");
+    else if (fnmatch("*.client_attrs", key, 0) != 0)
+        return NULL;
+    return json_is_null(value) || bytes_eq(bytes_str(json_string_value(value)), bytes_str("auto")) ? NULL
+                                                                                                   : value;
+}
+
+static bool attrs_have_tenant(const struct admin_conf *conf, const json_t *attrs)
+{
+    json_t *parsed = json_is_string(attrs) ? conf->yaml_map(json_string_value(attrs)) : NULL;
+    const bool has_tenant = json_object_get(parsed ? parsed : attrs, ATTR_TENANT) != NULL;
+    json_decref(parsed);
+    return has_tenant;
+}
+
+/* settings_check() sees only the listeners that run on this node, whose file may override a setting. So the
+ * cluster settings are also compared by themselves, for the other nodes. `values` has the present ones. */
+static bool turns_tenants_off(const struct admin_conf *conf, const json_t *values, const char *key,
+                              const json_t *imported)
+{
+    const json_t *present = json_object_get(values, key),
+                 *inherited = json_object_get(values, "mqtt.client_attrs");
+    const json_t *before = client_attrs_in(key, present), *after = client_attrs_in(key, imported);
+    const bool is_new_listener = !present && setting_section_kind(key) == SECTION_LISTENER;
+    return (before || after) && !is_new_listener && attrs_have_tenant(conf, before ? before : inherited) &&
+           !attrs_have_tenant(conf, after ? after : inherited);
+}
+
 /* A setting may depend on a later one, so those that fail are tried again while others are taken. */
 void setting_import_judge(struct setting_import *i, const struct admin_env *env)
 {
     struct import_trial t = {&env->conf, i, setting_states(env->stored_settings)};
     const char **keys = mem_alloc((json_object_size(i->states) + 1) * sizeof *keys), *key;
-    json_t *values = setting_values_of(i->states), *state;
+    json_t *values = setting_values_of(i->states), *present = setting_values_of(t.taken), *state;
     size_t n = 0;
     i->left_out = json_object();
     json_object_foreach (i->states, key, state) {
@@ -74,6 +108,8 @@ void setting_import_judge(struct setting_import *i, const struct admin_env *env)
             json_put(i->left_out, key, json_of_str("the file lacks a secret of it"));
         else if (changes_history(env->stored_settings, key, state))
             json_put(i->left_out, key, json_of_str("it differs from the last definition of this history"));
+        else if (turns_tenants_off(&env->conf, present, key, json_object_get(values, key)))
+            json_put(i->left_out, key, json_of_str("it would turn tenants off"));
         else
             keys[n++] = key;
     }
@@ -86,6 +122,7 @@ void setting_import_judge(struct setting_import *i, const struct admin_env *env)
                 keys[n++] = keys[k];
     }
     json_decref(values);
+    json_decref(present);
     json_decref(t.taken);
     free(keys);
 }

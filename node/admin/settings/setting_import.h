@@ -4,7 +4,7 @@
 
 /* An import into a running node leaves out the cluster settings that `config set` would refuse. The node
  * would fail closed with them, and so shut out clients that it serves now. It also leaves out those that
- * would change a history. */
+ * would change a history, or turn tenants off. */
 
 #include "node/admin/env.h"
 #include "node/admin/kit/text.h"
