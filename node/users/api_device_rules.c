@@ -141,9 +141,26 @@ static bool record_read(struct api_call *c, struct registry_record *m, enum regi
     return !c->status;
 }
 
+/* Returns true if the call names the entries that it means to replace, and the node has others. */
+static bool put_is_stale(const struct api_call *c, enum registry_kind kind, struct bytes name)
+{
+    const json_t *previous = json_object_get(c->body, "previous_rules");
+    if (!previous)
+        return false;
+    json_t *current = rules_of(registry_find(registry_of(c), kind, name));
+    const bool is_stale = !json_equal(previous, current);
+    json_decref(current);
+    return is_stale;
+}
+
 static void put(struct api_call *c, enum registry_kind kind, struct bytes name)
 {
     struct registry_record m;
+    if (put_is_stale(c, kind, name)) {
+        api_fail(c, 409, "CONFLICT",
+                 "This ACL has changed since you read it. Open it again, and repeat your change.");
+        return;
+    }
     if (record_read(c, &m, kind, name, json_object_get(c->body, "rules")))
         device_store(c, &m, 1, 204, NULL);
     free((void *)(uintptr_t)m.value.p);
@@ -274,7 +291,9 @@ API_SHAPE(client_shape, "device_rules_of_client", API_HAS("clientid", STRING, "C
 API_SHAPE(all_shape, "device_rules_of_all", RULES);
 /* The name may stand in the body as well, as it does in what GET answers. */
 API_SHAPE(put_body, "device_rules_change", API_MAY("username", STRING, "Ignored: the path names the user"),
-          API_MAY("clientid", STRING, "Ignored: the path names the client"), RULES);
+          API_MAY("clientid", STRING, "Ignored: the path names the client"), RULES,
+          API_MAY_OF("previous_rules", ARRAY, device_rule_shape,
+                     "The rules as GET gave them, or [] for none: the call is refused if they have changed"));
 static const struct api_field users_query[] = {
     WALK_PAGE_FIELDS,
     ORDER_FIELDS("username", "the name"),
@@ -292,7 +311,7 @@ static const struct api_field clients_query[] = {
 #define RULES_PATH "/built_in_database/rules/"
 #define SOURCE_BODY \
     .body = &source_body, .body_form = API_ONE, .refusals = "400 UPDATE_FAILED, 503 SERVICE_UNAVAILABLE"
-#define PUT_BODY .body = &put_body, .body_form = API_ONE
+#define PUT_BODY .body = &put_body, .body_form = API_ONE, .refusals = "409 CONFLICT"
 
 const struct api_route api_routes_device_rules[] = {
     {ROUTE(GET, "", VIEWER, sources), .answer = API_LIST, .shape = &source_shape,

@@ -6,7 +6,7 @@ import { passwordSet } from "./rules.js";
 export function devices({ browser, url, state }) {
   return [["devices_by_keyboard", async () => {
     await passwordSet(url);
-    const page = await open(browser, url);
+    const page = await open(browser, url, {}, ["rules/users/olaf"]); // 404: the user has no ACL yet
     const press = async (...keys) => {
       for (const key of keys) await page.keyboard.press(key);
     };

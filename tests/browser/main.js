@@ -6,6 +6,7 @@ import { administer } from "./administer.js";
 import { env, isLong, isMock, launch } from "./browser.js";
 import { backups } from "./backups.js";
 import { builtIn } from "./built_in.js";
+import { deviceRights } from "./device_rights.js";
 import { devices } from "./devices.js";
 import { edges } from "./edges.js";
 import { logins } from "./logins.js";
@@ -67,7 +68,7 @@ if (isBuilt) {
   try {
     const context = { browser, serve };
     // The flow checks more with the broker. With the mock server it shows only that the mock is true to it.
-    for (const part of isMock ? [...(isLong ? [flow] : []), edges, watchPages, tabs, logins, rules, ruleEditor, devices, builtIn, settings, looks] : [flow, rules, ruleEditor, devices, newcomer, operate, topic, history, settings, backups, administer, tenants, sso]) {
+    for (const part of isMock ? [...(isLong ? [flow] : []), edges, watchPages, tabs, logins, rules, ruleEditor, devices, builtIn, settings, looks] : [flow, rules, ruleEditor, devices, newcomer, operate, deviceRights, topic, history, settings, backups, administer, tenants, sso]) {
       const mock = isMock ? await serve({ wsPort: Number(env.BROKER_WS_PORT) }) : undefined;
       context.url = mock?.url ?? env.BROKER_URL;
       context.state = mock?.state;

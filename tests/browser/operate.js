@@ -447,6 +447,6 @@ export function operate({ browser, url }) {
       same(code, 0x86, "with a wrong password");
       same(await refusal(press.publishAsync("press/1", "x", { qos: 1 })), 0, "its own topic");
       same(await refusal(press.publishAsync("other", "x", { qos: 1 })), 0x87, "another topic");
-    })],
+    }, ["rules/users/press"])],
   ];
 }

@@ -35,6 +35,8 @@ export const deviceRoutes = ({ at, one, found, page }) => [
   ["DELETE", at(`${RULES}/all`), (s) => [204, void s.devices.rules.all.clear()]],
   ["GET", at(`${RULES}/(users|clients)`), (s, [of], q) => page([...s.devices.rules[of]].map(([name, rules]) => ({ [nameOf[of]]: name, rules }))
     .filter((r) => r[nameOf[of]].includes(q[`like_${nameOf[of]}`] ?? "")), q)],
+  ["GET", at(`${RULES}/(users|clients)/${one}`), (s, [of, name]) =>
+    (s.devices.rules[of].has(name) ? [200, { [nameOf[of]]: name, rules: s.devices.rules[of].get(name) }] : [404, { code: "NOT_FOUND", message: "There is no ACL of this name." }])],
   ["PUT", at(`${RULES}/(users|clients)/${one}`), (s, [of, name], _q, { rules }) => [204, void s.devices.rules[of].set(name, rules)]],
   ["DELETE", at(`${RULES}/(users|clients)/${one}`), (s, [of, name]) => (s.devices.rules[of].delete(name) ? [204] : found(null))],
 ];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The calls, by name. Lists come as pages; an answer that is a bare array is one too.
-import { http } from "./http";
+import { ApiError, http } from "./http";
 import type {
   Alarm, ApiKey, Ban, Client, Cluster, Delayed, DeviceRule, DeviceRules, DeviceRulesOf, DeviceSwitch, DeviceUser, Listener, Login, Monitor, Node, Page, Query, Retained, Sample, Setting, SharedGroup,
   SourceTrial, UserSource,
@@ -175,10 +175,13 @@ export const api = {
     const page = await pageOf<Record<string, string> & { rules: DeviceRule[] }>(`${DEVICE_RULES}/${of}`, { ...query, of: undefined, sort: query.sort && name });
     return { ...page, data: page.data.map((row) => ({ name: row[name] ?? "", rules: row.rules })) };
   },
-  deviceRulesSet: (of: DeviceRulesOf, name: string, rules: DeviceRule[]) => http.put<void>(rulesPath(of, name), { rules }),
-  deviceRuleAdd: async (user: string, rule: DeviceRule): Promise<void> => {
-    const { data } = await api.deviceRules("users", { like_username: user, sort: "name", limit: 10000 });
-    await api.deviceRulesSet("users", user, [...(data.find((row) => row.name === user)?.rules ?? []), rule]);
+  deviceRulesGet: (of: DeviceRulesOf, name: string): Promise<DeviceRule[]> =>
+    http.get<DeviceRules>(rulesPath(of, name)).then(({ rules }) => rules, (e: unknown) => (e instanceof ApiError && e.code === "NOT_FOUND" ? [] : Promise.reject(e))),
+  // The node refuses the change unless it still has previous_rules.
+  deviceRulesSet: (of: DeviceRulesOf, name: string, rules: DeviceRule[], previous_rules: DeviceRule[]) => http.put<void>(rulesPath(of, name), { rules, previous_rules }),
+  deviceRulesAdd: async (of: DeviceRulesOf, name: string, rules: DeviceRule[]): Promise<void> => {
+    const previous = await api.deviceRulesGet(of, name);
+    await api.deviceRulesSet(of, name, [...previous, ...rules], previous);
   },
   deviceRulesDelete: (of: DeviceRulesOf, name: string) => http.delete<void>(rulesPath(of, name)),
 

@@ -5,7 +5,8 @@ import type { SettingStatus } from "./types";
 import type { Section } from "./types_admin";
 
 export type SettingValue = string | Section["value"];
-export type Change = { verb: "set"; value: SettingValue } | { verb: "unset" | "undo" };
+// isNew: the value is a section, and must not replace a stored one.
+export type Change = { verb: "set"; value: SettingValue; isNew?: boolean } | { verb: "unset" | "undo" };
 
 export interface Cost {
   kind: string;

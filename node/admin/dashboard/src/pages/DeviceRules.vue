@@ -26,6 +26,7 @@ const name = (r: DeviceRules) => (of.value === "all" ? t("device.of.all") : r.na
 
 const edited = ref<"new" | "old" | null>(null);
 const form = reactive<DeviceRules>({ name: "", rules: [] });
+let previous: DeviceRule[] = []; // the entries that the form replaces
 const isReady = computed(() => (of.value === "all" || form.name !== "") && form.rules.every((r) => r.topic !== ""));
 
 function ruleAdd() {
@@ -33,12 +34,14 @@ function ruleAdd() {
 }
 function open(row?: DeviceRules) {
   edited.value = row ? "old" : "new";
-  Object.assign(form, { name: row?.name ?? "", rules: (row?.rules ?? []).map((r) => ({ ...r })) });
+  previous = row?.rules ?? [];
+  Object.assign(form, { name: row?.name ?? "", rules: previous.map((r) => ({ ...r })) });
   if (!form.rules.length) ruleAdd();
 }
 async function save() {
   if (!isReady.value) return;
-  if (await act(t("user.saved", { name: name(form) }), () => api.deviceRulesSet(of.value, form.name, form.rules))) edited.value = null;
+  const send = (): Promise<void> => (edited.value === "new" ? api.deviceRulesAdd(of.value, form.name, form.rules) : api.deviceRulesSet(of.value, form.name, form.rules, previous));
+  if (await act(t("user.saved", { name: name(form) }), send)) edited.value = null;
   await list.now();
 }
 async function remove(row: DeviceRules) {

@@ -44,7 +44,7 @@ async function save() {
     if (edited.value === "new") await api.deviceUserAdd({ user_id, password, is_superuser });
     else await api.deviceUserChange(user_id, { is_superuser, ...(password ? { password } : {}) });
     edited.value = "old"; // a topic that is refused can be corrected
-    if (topic && !is_superuser) await api.deviceRuleAdd(user_id, { permission: "allow", action: "all", topic });
+    if (topic && !is_superuser) await api.deviceRulesAdd("users", user_id, [{ permission: "allow", action: "all", topic }]);
   });
   await (done ? saved() : list.now());
 }

@@ -64,7 +64,8 @@ const missing = computed(() => [
   ...fields.value.filter((f) => !isFilled([f], values)).map((f) => t(textKey(f.path.replace(/\./g, "_")))),
 ]);
 const whyNot = computed(() => props.obstacle || (missing.value.length ? t("section.missing", { fields: missing.value.join("; ") }) : ""));
-const save = () => whyNot.value || change(key.value, { verb: "set", value: section() }, { name: sectionName(key.value) });
+const isNew = !props.stored; // as the form opens: the page goes on refreshing its sections
+const save = () => whyNot.value || change(key.value, { verb: "set", value: section(), isNew }, { name: sectionName(key.value) });
 const undo = (): Promise<void> => change(key.value, { verb: "undo" }, { name: sectionName(key.value), stored: props.stored?.value });
 // Only a secret that the node sends to a server is bound to an address.
 const sendsSecrets = computed(() => !/^(listeners\.|authentication\.jwt)/.test(key.value));

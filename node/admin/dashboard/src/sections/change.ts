@@ -2,6 +2,8 @@
 // Every change of a cluster setting first asks the node what it would cost, and the operator if it costs anything.
 import { ElMessageBox } from "element-plus";
 import { h, type VNode } from "vue";
+import { api } from "../api/broker";
+import { ApiError } from "../api/http";
 import { settings, type Change, type Cost, type Outcome, type Preview } from "../api/settings";
 import { i18n, t } from "../i18n";
 import { said } from "../i18n/said";
@@ -62,6 +64,7 @@ export const outcomeText = (done: string, { not_in_force }: Outcome): string =>
 // Returns the message of success, or "" if the operator has cancelled. Throws the node's refusal.
 export async function settingChange(key: string, change: Change, { name = key, question, stored }: Wording = {}): Promise<string> {
   if (!(await isWanted(name, change, await settings.preview(key, change), question, stored))) return "";
+  if (change.verb === "set" && change.isNew && (await api.configSections()).some((s) => s.key === key)) throw new ApiError(409, "ALREADY_EXISTS", t("section.exists"));
   return outcomeText(t(`cost.done.${change.verb}`, { name }), await settings.apply(key, change));
 }
 
