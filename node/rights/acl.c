@@ -3,6 +3,7 @@
 
 #include "node/kit/pattern.h"
 #include "node/rights/acl_padding.h"
+#include "node/rights/acl_user.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/base/tenant_id.h"
@@ -288,4 +289,66 @@ uint32_t acl_on_subscribe(const struct acl *a, const struct acl_client *c, unsig
 uint32_t acl_on_filter(const struct acl *a, const struct acl_client *c, struct bytes filter, bool *is_whole)
 {
     return acl_on_subscribe(a, c, ACL_SUBSCRIBE, filter, is_whole);
+}
+
+/* ---- the rules of a user name --------------------------------------------------------------------- */
+
+/* The next rule that acl_user.h counts, or NULL. */
+static const struct acl_rule *user_rule_next(struct runs *runs, const struct acl *a,
+                                             const struct acl_client *c)
+{
+    for (uint32_t i; (i = runs_next(runs, a, c)) < a->n;) {
+        const struct acl_rule *r = &a->rules[i];
+        if (r->who == ACL_ALL || r->who == ACL_USER || r->who == ACL_USER_RE)
+            return r;
+    }
+    return NULL;
+}
+
+static bool decides_all_topics(const struct acl_rule *r, const struct acl_client *c, enum acl_action action)
+{
+    if (r->has_placeholder || !conditions_hold(r, action))
+        return false;
+    if (r->is_eq && (r->effect == ACL_DENY || action == ACL_PUBLISH))
+        return false;
+    return acl_covers(r, c, bytes_str("#")) || bytes_eq(r->filter, bytes_str("+/#"));
+}
+
+static enum acl_reach reach_of(const struct acl *a, const struct acl_client *c, enum acl_action action)
+{
+    struct runs runs;
+    const struct acl_rule *r;
+    bool allows_some = false, denies_some = false;
+    runs_of(&runs, a, c);
+    while ((r = user_rule_next(&runs, a, c))) {
+        if (!(r->actions & action) || r->is_subscribe_only)
+            continue;
+        if (decides_all_topics(r, c, action))
+            break;
+        allows_some |= r->effect == ACL_ALLOW;
+        denies_some |= r->effect == ACL_DENY && acl_meets(r, c, bytes_str("#"));
+    }
+    if ((r ? r->effect : a->no_match) == ACL_ALLOW)
+        return denies_some ? ACL_REACH_NOT_DENIED : ACL_REACH_ALL;
+    return allows_some ? ACL_REACH_ALLOWED : ACL_REACH_NONE;
+}
+
+enum acl_reach acl_user_reach(const struct acl *a, struct bytes username)
+{
+    const struct acl_client c = {.username = username, .is_partial = true};
+    const enum acl_reach publish = reach_of(a, &c, ACL_PUBLISH), subscribe = reach_of(a, &c, ACL_SUBSCRIBE);
+    return publish > subscribe ? publish : subscribe;
+}
+
+uint32_t acl_user_rules(const struct acl *a, struct bytes username, const struct acl_rule **out,
+                        uint32_t n_max)
+{
+    const struct acl_client c = {.username = username, .is_partial = true};
+    struct runs runs;
+    uint32_t n = 0;
+    runs_of(&runs, a, &c);
+    for (const struct acl_rule *r; n < n_max && (r = user_rule_next(&runs, a, &c));)
+        if (!n || r->text.p != out[n - 1]->text.p) /* a padded line has two rules */
+            out[n++] = r;
+    return n;
 }

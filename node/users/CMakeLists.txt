@@ -15,5 +15,6 @@ covey_module(NAME node_users SOURCES
   shut_out.c
   switch_file.c
   switch_table.c
+  user_acl.c
   user_list.c
   user_spool.c)

@@ -29,13 +29,15 @@ static json_t *with_rules(const char *name_as, const struct registry_record *m)
     return o;
 }
 
-static json_t *user_row(const struct registry_record *m)
+static json_t *user_row(const struct api_call *c, const struct registry_record *m)
 {
+    (void)c;
     return with_rules("username", m);
 }
 
-static json_t *client_row(const struct registry_record *m)
+static json_t *client_row(const struct api_call *c, const struct registry_record *m)
 {
+    (void)c;
     return with_rules("clientid", m);
 }
 
@@ -103,14 +105,14 @@ static void user(struct api_call *c)
 {
     const struct registry_record *m = wanted(c, REGISTRY_OF_USER);
     if (m)
-        api_reply(c, 200, user_row(m));
+        api_reply(c, 200, user_row(c, m));
 }
 
 static void client(struct api_call *c)
 {
     const struct registry_record *m = wanted(c, REGISTRY_OF_CLIENT);
     if (m)
-        api_reply(c, 200, client_row(m));
+        api_reply(c, 200, client_row(c, m));
 }
 
 static void all_show(struct api_call *c)

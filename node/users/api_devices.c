@@ -6,6 +6,7 @@
 #include "node/users/device_import.h"
 #include "node/users/device_padding.h"
 #include "node/users/devices.h"
+#include "node/users/user_acl.h"
 #include "node/users/user_list.h"
 #include "node/admin/routes.h"
 #include "node/admin/secret.h"
@@ -77,10 +78,18 @@ static bool is_wanted(const struct api_call *c, const struct registry_record *m)
            walk_is(json_str(c->query, "user_id"), m->name);
 }
 
+static json_t *listed_user(const struct api_call *c, const struct registry_record *m)
+{
+    json_t *o = user_of(m);
+    if (json_bool(c->query, "with_acl", false) && !m->is_superuser)
+        json_put(o, "acl", user_acl_json(c->env->conf.acl_file, m->name));
+    return o;
+}
+
 static void list(struct api_call *c)
 {
     if (is_database(c))
-        device_page(c, REGISTRY_USER, json_str(c->query, "like_user_id"), is_wanted, user_of);
+        device_page(c, REGISTRY_USER, json_str(c->query, "like_user_id"), is_wanted, listed_user);
 }
 
 /* NULL: answered. */
@@ -298,7 +307,8 @@ API_SHAPE(database_body, "device_database_new", API_HAS_WORD("mechanism", "passw
           API_MAY("enable", BOOL, "true by default"),
           API_MAY("password_hash_algorithm", OBJECT, "Ignored: new passwords get Argon2id"));
 API_SHAPE(user_shape, "device_user", API_HAS("user_id", STRING, "User name"),
-          API_HAS("is_superuser", BOOL, SUPERUSER));
+          API_HAS("is_superuser", BOOL, SUPERUSER),
+          API_MAY_OF("acl", OBJECT, user_acl_shape, "Only in a list with with_acl, and not of a superuser"));
 API_SHAPE(new_body, "device_user_new",
           {"user_id", API_STRING, API_REQUIRED, 1, 1024, NULL, NULL, "User name"},
           {"password", API_STRING, API_REQUIRED, 1, 65535, NULL, NULL, PASSWORD},
@@ -315,6 +325,7 @@ static const struct api_field list_query[] = {
     API_MAY("user_id", STRING, "This user name"),
     API_MAY("like_user_id", STRING, "Those with this in their names"),
     API_MAY("is_superuser", BOOL, "Only those who are, or are not"),
+    API_MAY("with_acl", BOOL, "Add what the ACL of this node says about each user name"),
     {0},
 };
 

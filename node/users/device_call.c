@@ -84,14 +84,13 @@ void device_store(struct api_call *c, struct registry_record *v, uint32_t n, int
 struct listed {
     uint64_t size;
     const struct registry_record *m;
-    json_t *(*row)(const struct registry_record *m);
+    json_t *(*row)(const struct api_call *c, const struct registry_record *m);
 };
 
 static json_t *listed_row(const struct api_call *c, const void *record)
 {
     const struct listed *l = record;
-    (void)c;
-    return l->row(l->m);
+    return l->row(c, l->m);
 }
 
 WINDOW_KEY(by_name, struct listed, true, sort_text(r->m->name))
@@ -99,7 +98,7 @@ WINDOW_KEY(by_superuser, struct listed, true, sort_number(r->m->is_superuser))
 
 void device_page(struct api_call *c, enum registry_kind kind, const char *like,
                  bool (*is_wanted)(const struct api_call *c, const struct registry_record *m),
-                 json_t *(*row)(const struct registry_record *m))
+                 json_t *(*row)(const struct api_call *c, const struct registry_record *m))
 {
     static const struct window_column columns[] = {{"user_id", by_name},
                                                    {"is_superuser", by_superuser},

@@ -17,7 +17,7 @@ bool device_store_answer(struct api_call *c);
 /* Answers with the page of a table that the call asks for; like: part of a name, or NULL. */
 void device_page(struct api_call *c, enum registry_kind kind, const char *like,
                  bool (*is_wanted)(const struct api_call *c, const struct registry_record *m),
-                 json_t *(*row)(const struct registry_record *m));
+                 json_t *(*row)(const struct api_call *c, const struct registry_record *m));
 
 /* Returns true if the node is closed for damage, and a member that does not answer may have the ACL entries
  * that it lacks. A change would replace that member's copy. */

@@ -2,7 +2,9 @@
 // The forms for ACLs against a real node: what its clients may do afterwards is what the page has said.
 import { PASSWORD, check, env, go, same } from "./browser.js";
 import { task } from "./operate.js";
+import { confirmWith } from "./watch.js";
 
+const USERS = "authentication/password_based:built_in_database/users";
 const RULES = "authorization/sources/built_in_database/rules";
 const DENIED = 0x87;
 const entry = (permission, topic) => ({ permission, action: "all", topic });
@@ -83,8 +85,71 @@ async function addKeepsSection({ page, call }) {
   same(String((await call("GET", "configs/sections")).find((s) => s.key === "shared_groups.post").value.max_attempts), "7");
 }
 
+async function denyBelowAllow({ page, call, allowed, pictures }) {
+  await call("PUT", `${RULES}/users/backend`, { rules: [entry("allow", "sensors/#")] });
+  await beginAcl(page, "backend", "sensors/vault");
+  await page.getByRole("dialog").locator(".el-select").first().click();
+  await page.getByRole("option", { name: "deny" }).click();
+  await page.getByTestId("rules-save").click();
+  await page.getByText("Entry 1 (sensors/#) matches first, and overrules this entry.").waitFor();
+  await pictures("acl-overruled");
+  await page.getByRole("button", { name: "Move above entry 1" }).click();
+  await save(page, "rules-save");
+  same(await allowed("backend", "sensors/1", "sensors/vault"), "sensors/1");
+}
+
+async function addUser(page, name, topic) {
+  await page.getByTestId("nav-devices").click();
+  await page.getByTestId("device-add").click();
+  for (const [field, text] of Object.entries({ name, password: "secret", topic })) await page.locator(`#device-${field}`).fill(text);
+  await page.getByTestId("device-save").click();
+}
+
+async function restrictedInOpenAcl({ page, call, allowed, pictures }) {
+  const row = page.locator("tr[data-row='pump']");
+  await call("PUT", `${RULES}/all`, { rules: [entry("allow", "#")] });
+  await addUser(page, "pump", "pump/#");
+  await confirmWith(page, "Cancel"); // passwords stay off
+  await row.getByText("all topics", { exact: true }).waitFor();
+  await confirmWith(page, "Deny other topics");
+  await row.getByText("only allowed topics").waitFor();
+  same(await allowed("pump", "pump/1/t", "pump/2/t", "boss/pay"), "pump/1/t pump/2/t");
+  await pictures("user-rights");
+
+  await row.getByTestId("device-change").click();
+  await page.getByRole("dialog").getByText("allow all all #").waitFor();
+  same(await page.getByLabel("Topic filter").first().inputValue(), "pump/#");
+  await pictures("user-change");
+  await page.getByLabel("Topic filter").first().fill("pump/1/#");
+  await save(page, "device-save");
+  same(await allowed("pump", "pump/1/t", "pump/2/t", "boss/pay"), "pump/1/t");
+}
+
+async function leftoverEntriesAreShown({ page, call, allowed }) {
+  await call("PUT", `${RULES}/users/valve`, { rules: [entry("allow", "valve/#")] });
+  await addUser(page, "valve", "valve/1/#");
+  await page.getByText("This entry changes nothing: entry 1 (valve/#) already covers it.").waitFor();
+  await page.getByLabel("Remove entry 1").click();
+  await save(page, "device-save");
+  same(await allowed("valve", "valve/1/t", "valve/2/t"), "valve/1/t");
+}
+
+async function staleFormMakesNoSuperuser({ page, call }) {
+  await call("POST", USERS, { user_id: "gateway", password: "secret", is_superuser: true });
+  await page.getByTestId("nav-devices").click();
+  await page.locator("tr[data-row='gateway']").getByTestId("device-change").click();
+  await page.locator("#device-password").fill("another");
+  await call("PUT", `${USERS}/gateway`, { is_superuser: false });
+  await save(page, "device-save");
+  same((await call("GET", `${USERS}/gateway`)).is_superuser, false, "superuser");
+}
+
 export const deviceRights = ({ browser }) => [
   ["rights_add_acl_appends", withAcl(browser, addAppends)],
   ["rights_a_stale_acl_form_is_refused", withAcl(browser, staleFormIsRefused)],
   ["rights_add_replaces_no_section", withAcl(browser, addKeepsSection)],
+  ["rights_a_deny_below_its_allow_is_moved_up", withAcl(browser, denyBelowAllow)],
+  ["rights_a_device_is_restricted_and_narrowed", withAcl(browser, restrictedInOpenAcl)],
+  ["rights_a_new_user_shows_leftover_entries", withAcl(browser, leftoverEntriesAreShown)],
+  ["rights_a_stale_user_form_makes_no_superuser", withAcl(browser, staleFormMakesNoSuperuser)],
 ];

@@ -61,7 +61,7 @@ export function devices({ browser, url, state }) {
     await logIn(page, "admin", PASSWORD);
     for (const [path, section] of [["devices/users", "authentication"], ["devices/rules", "authorization"]]) {
       await page.goto(`${url}#/${path}`);
-      await page.getByTestId("device-switch").getByText(/^Off: these (users|entries)/).waitFor();
+      await page.getByTestId("device-switch").getByText(section === "authentication" ? /^Off: these users/ : /^Off: the ACL entries/).waitFor();
       await picture(page, `off-${section}`);
     }
     await page.goto(`${url}#/plugins`);

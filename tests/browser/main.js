@@ -59,6 +59,8 @@ if (isMock) {
   await test("names", () => command("node", "--test", "test/names.test.js"));
   await test("key_values", () => command("node", "--test", "test/key_values.test.js"));
   await test("payloads", () => command("node", "--test", "test/payload.test.js"));
+  await test("acl_order", () => command("node", "--test", "test/acl_order.test.js"));
+  await test("pauses", () => command("node", "--test", "test/pauses.test.js"));
   await test("alarm_rows", () => command("node", "--test", "test/alarm_rows.test.js"));
 }
 const isBuilt = !isMock || env.DASHBOARD_DIST || (await test("build", () => command("node", "scripts/bundle.js"), true));

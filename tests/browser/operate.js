@@ -422,11 +422,8 @@ export function operate({ browser, url }) {
     })],
     ["operate_passwords_and_one_topic_by_mouse", task(browser, env.PLAIN_URL, async ({ page, connect, pictures }) => {
       const port = Number(env.PLAIN_PORT), login = { port, username: "press", password: "secret" };
-      const turnOn = async (hits) => {
-        await page.getByText(hits).waitFor();
-        await page.getByRole("dialog").getByRole("button", { name: "Turn on" }).click();
-        await page.getByTestId("device-switch").getByText(/^On: /).waitFor();
-      };
+      const turnOn = (name) => page.getByRole("dialog").filter({ hasText: `“${name}” is on. Turn it on now? Connected clients affected: 1 (anonymous).` })
+        .getByRole("button", { name: "Turn on" }).click();
       await connect("anonymous", { port });
       await page.getByTestId("nav-devices").click();
       await page.getByTestId("device-add").click();
@@ -435,11 +432,10 @@ export function operate({ browser, url }) {
       await page.getByRole("dialog").getByText("Turn it on now?").waitFor();
       await pictures("devices");
       const press = await connect("press-1", login);
-      await turnOn("Connected clients affected: 1 (anonymous).");
-      await page.getByTestId("devices-rules").click();
-      await page.getByText("allow publish and subscribe press/#").waitFor();
-      await page.getByTestId("device-switch").locator(".el-switch").click();
-      await turnOn("Connected clients affected: 1 (anonymous).");
+      await turnOn("Require passwords");
+      await page.locator("tr", { hasText: "press" }).getByText("not restricted: the ACL is off").waitFor();
+      await turnOn("Enforce the ACL");
+      await page.locator("tr", { hasText: "allow user press all press/#" }).getByText("only allowed topics").waitFor();
       const refusal = (promise) => promise.then(() => 0, (e) => e.code);
       same(await refusal(connect("again", { port })), 0x87, "without a user name");
       let code;

@@ -1,9 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
 """The calls with which the dashboard changes and shows ACLs."""
-from test_devices import ON, RULES, DevicesCase
+import pathlib
+from typing import Any
+
+from harness import scratch
+from test_devices import CHEAP, ON, RULES, USERS, DevicesCase
 
 ALLOW = {"permission": "allow", "action": "all", "topic": "pump/#"}
 DENY = {"permission": "deny", "action": "publish", "topic": 'eq pump/"1" a'}
+TOPICS_BY_FILE = {"allow user other all": "none",
+                  "deny all all #\nallow all all": "none",
+                  "allow all publish a/${clientid}": "allowed",
+                  "allow all subscribe_only #\nallow all receive a": "allowed",
+                  "deny all all a/#\nallow all all": "not_denied",
+                  "deny all all ${clientid}/#\nallow all all": "not_denied",
+                  "deny all all # qos=2\nallow all all": "not_denied",
+                  "deny all all $SYS/#\ndeny all all eq #\nallow all all": "all",
+                  "deny address 10.0.0.0/8 all\ndeny all on ws:default all\nallow all all": "all",
+                  "allow user_re ^pu subscribe eq #": "all",
+                  "allow all on tcp:default publish +/#": "all"}
 
 
 class Rights(DevicesCase):
@@ -20,3 +35,28 @@ class Rights(DevicesCase):
             self.assertEqual(api.get(path).data["rules"], [DENY])
             self.assertEqual(api.delete(path).status, 204)
             self.assertEqual(api.put(path, {"rules": [ALLOW], "previous_rules": [DENY]}).status, 409)
+
+    def test_the_list_of_users_says_what_the_acl_in_force_allows(self) -> None:
+        def acl() -> dict[str, Any]:
+            return dict(api.get(f"{USERS}/users", with_acl="true").data["data"][0]["acl"])
+
+        def with_file(text: str, no_match: str = "deny") -> dict[str, Any]:
+            file.write_text(text + "\n")
+            node.configure({**node.settings, "authorization.file": str(file), "authorization.no_match": no_match})
+            self.ctl(node, "reload")
+            return acl()
+
+        self.needs_covey()
+        node, file = self.with_http(CHEAP), pathlib.Path(scratch(), "acl")
+        api = self.admin(node)
+        api.post(f"{USERS}/users", {"user_id": "pump", "password": "secret"})
+        api.put(f"{RULES}/users/pump", {"rules": [ALLOW]})
+        self.assertEqual(api.get(f"{USERS}/users").data["data"], [{"user_id": "pump", "is_superuser": False}])
+        self.assertEqual(acl(), {"topics": "no_acl", "entries": [], "has_more": False})
+        self.assertEqual(with_file("allow user other all\nallow all subscribe news"),
+                         {"topics": "allowed", "entries": ["allow user pump all pump/#", "allow all subscribe news"], "has_more": False})
+        self.assertEqual(with_file("#", no_match="allow")["topics"], "all")
+        api.delete(RULES)
+        self.assertEqual({text: with_file(text)["topics"] for text in TOPICS_BY_FILE}, TOPICS_BY_FILE)
+        lines = [f"allow all all {n}" for n in range(20)]
+        self.assertEqual(with_file("\n".join([*lines, "allow all all"])), {"topics": "all", "entries": lines, "has_more": True})

@@ -15,6 +15,11 @@ export const devicesNew = () => ({
 
 const nameOf = { users: "username", clients: "clientid" };
 
+function withAcl({ isAsked, rules }, user) {
+  const entries = ((isAsked && rules.users.get(user.user_id)) || []).map((r) => `${r.permission} user ${user.user_id} ${r.action} ${r.topic}`);
+  return user.is_superuser ? user : { ...user, acl: { topics: !isAsked ? "no_acl" : entries.length ? "allowed" : "none", entries, has_more: false } };
+}
+
 export const deviceRoutes = ({ at, one, found, page }) => [
   ["GET", at("/device_switches"), (s) => [200, ["authentication", "authorization"].map((name) => ({ name, node: "covey@10.0.0.1", enable: s.devices.isAsked, in_force: s.devices.isAsked }))]],
   ["GET", at("/user_sources"), () => [200, [{ node: "covey@10.0.0.1", name: "fleet", type: "pgsql", server: "db:5432", status: "ok" }]]],
@@ -22,13 +27,13 @@ export const deviceRoutes = ({ at, one, found, page }) => [
     verdict: password === undefined ? "found" : "wrong_password", hash: "bcrypt", acl: ['allow all publish "<b>/#"'],
     steps: [{ source: "fleet", purpose: "user", query: ["SELECT password FROM users WHERE name = $1", username], duration_ms: 2, rows: 1 }],
   }]],
-  ["GET", at(USERS), (s, _p, q) => page([...s.devices.users.values()].filter((u) => !q.like_user_id || u.user_id.includes(q.like_user_id)), q)],
+  ["GET", at(USERS), (s, _p, q) => page([...s.devices.users.values()].filter((u) => !q.like_user_id || u.user_id.includes(q.like_user_id)).map((u) => withAcl(s.devices, u)), q)],
   ["POST", at(USERS), (s, _p, _q, { user_id, is_superuser }) => {
     if (s.devices.users.has(user_id)) return [409, { code: "ALREADY_EXISTS", message: "user_id: there is a user of this name" }];
     s.devices.users.set(user_id, { user_id, is_superuser });
     return [201, { user_id, is_superuser }];
   }],
-  ["PUT", at(`${USERS}/${one}`), (s, [id], _q, { is_superuser }) => found(s.devices.users.has(id) && Object.assign(s.devices.users.get(id), { is_superuser }))],
+  ["PUT", at(`${USERS}/${one}`), (s, [id], _q, { is_superuser = s.devices.users.get(id)?.is_superuser }) => found(s.devices.users.has(id) && Object.assign(s.devices.users.get(id), { is_superuser }))],
   ["DELETE", at(`${USERS}/${one}`), (s, [id]) => (s.devices.users.delete(id) ? [204] : found(null))],
   ["GET", at(`${RULES}/all`), (s) => [200, { rules: s.devices.rules.all.get("") ?? [] }]],
   ["PUT", at(`${RULES}/all`), (s, _p, _q, { rules }) => [204, void s.devices.rules.all.set("", rules)]],

@@ -156,9 +156,9 @@ export const api = {
   userSources: (): Promise<UserSource[]> => listOf<UserSource>("user_sources"),
   userSourceTest: (login: Record<string, string>): Promise<SourceTrial> => http.post<SourceTrial>("user_sources/test", login),
   userSourcesRefresh: (): Promise<unknown> => http.post<unknown>("user_sources/refresh", {}),
-  deviceUsers: (query: Query) => pageOf<DeviceUser>(DEVICE_USERS, query),
+  deviceUsers: (query: Query) => pageOf<DeviceUser>(DEVICE_USERS, { ...query, with_acl: true }),
   deviceUserAdd: (user: DeviceUser & { password: string }) => http.post<DeviceUser>(DEVICE_USERS, user),
-  deviceUserChange: (name: string, user: { is_superuser: boolean; password?: string }) => http.put<DeviceUser>(`${DEVICE_USERS}/${part(name)}`, user),
+  deviceUserChange: (name: string, user: { is_superuser?: boolean; password?: string }) => http.put<DeviceUser>(`${DEVICE_USERS}/${part(name)}`, user),
   deviceUsersImport: (file: File, hash: string) => {
     const form = new FormData();
     form.append("filename", file);
@@ -179,10 +179,6 @@ export const api = {
     http.get<DeviceRules>(rulesPath(of, name)).then(({ rules }) => rules, (e: unknown) => (e instanceof ApiError && e.code === "NOT_FOUND" ? [] : Promise.reject(e))),
   // The node refuses the change unless it still has previous_rules.
   deviceRulesSet: (of: DeviceRulesOf, name: string, rules: DeviceRule[], previous_rules: DeviceRule[]) => http.put<void>(rulesPath(of, name), { rules, previous_rules }),
-  deviceRulesAdd: async (of: DeviceRulesOf, name: string, rules: DeviceRule[]): Promise<void> => {
-    const previous = await api.deviceRulesGet(of, name);
-    await api.deviceRulesSet(of, name, [...previous, ...rules], previous);
-  },
   deviceRulesDelete: (of: DeviceRulesOf, name: string) => http.delete<void>(rulesPath(of, name)),
 
   keys: () => listOf<ApiKey>("api_key"),

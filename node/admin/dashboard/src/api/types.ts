@@ -225,9 +225,15 @@ export interface User {
   backend?: string;
 }
 
+export interface UserAcl {
+  topics: "no_acl" | "none" | "allowed" | "not_denied" | "all";
+  entries: string[];
+  has_more: boolean;
+}
 export interface DeviceUser {
   user_id: string;
   is_superuser: boolean;
+  acl?: UserAcl; // in lists, unless the user is a superuser
 }
 
 export interface UserSource {

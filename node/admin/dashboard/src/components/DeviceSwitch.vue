@@ -11,6 +11,7 @@ import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 
 const props = defineProps<{ name: DeviceSwitch["name"] }>();
+const emit = defineEmits<{ turned: [] }>();
 const { t } = useI18n();
 const nodes = shallowRef<DeviceSwitch[]>([]);
 const poll = usePoll(async () => {
@@ -29,6 +30,7 @@ async function turn(enable: boolean, lead = "") {
     : await isSure(t("device.turnOff"), `${text("offSure")} ${t("device.reloads")}`, t("device.turnOff"));
   if (!isMeant) return;
   await act("", () => api.deviceSwitchSet(props.name, enable));
+  emit("turned");
   await poll.now();
 }
 

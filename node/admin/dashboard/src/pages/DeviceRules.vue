@@ -4,9 +4,11 @@ import { computed, reactive, ref } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { DeviceRule, DeviceRules, DeviceRulesOf } from "../api/types";
+import { draftLoad, draftOf, draftSave, draftShadows, entryOf } from "../lib/aclDraft";
 import { act, isSure } from "../lib/act";
 import { useList } from "../lib/list";
 import { mayAct } from "../lib/session";
+import AclEntries from "../components/AclEntries.vue";
 import DataTable from "../components/DataTable.vue";
 import DeviceSwitch from "../components/DeviceSwitch.vue";
 import MainButton from "../components/MainButton.vue";
@@ -24,24 +26,29 @@ const columns = computed(() => [
 const text = (r: DeviceRule) => `${t(`device.permission.${r.permission}`)} ${t(`device.action.${r.action}`)} ${r.topic}`;
 const name = (r: DeviceRules) => (of.value === "all" ? t("device.of.all") : r.name);
 
-const edited = ref<"new" | "old" | null>(null);
-const form = reactive<DeviceRules>({ name: "", rules: [] });
-let previous: DeviceRule[] = []; // the entries that the form replaces
-const isReady = computed(() => (of.value === "all" || form.name !== "") && form.rules.every((r) => r.topic !== ""));
+const edited = ref<"new" | "old" | "review" | null>(null);
+const form = ref(draftOf("users", "", []));
+const isReady = computed(() => (of.value === "all" || form.value.name !== "") && form.value.rules.every((r) => r.topic !== ""));
 
-function ruleAdd() {
-  form.rules.push({ permission: "allow", action: "all", topic: "" });
-}
 function open(row?: DeviceRules) {
   edited.value = row ? "old" : "new";
-  previous = row?.rules ?? [];
-  Object.assign(form, { name: row?.name ?? "", rules: previous.map((r) => ({ ...r })) });
-  if (!form.rules.length) ruleAdd();
+  form.value = draftOf(of.value, row?.name ?? "", row?.rules ?? [], row?.rules.length ? [] : [entryOf("allow", "")]);
+}
+// New entries go behind those that the name has. If one of those shadows them, the form first shows them all.
+async function send(): Promise<void> {
+  const isNew = edited.value === "new";
+  const draft = isNew ? await draftLoad(form.value.of, form.value.name, form.value.rules) : form.value;
+  if (isNew && draftShadows(draft).slice(draft.previous.length).some((shadow) => shadow && shadow.by < draft.previous.length)) {
+    form.value = draft;
+    edited.value = "review";
+    return;
+  }
+  await draftSave(draft);
+  edited.value = null;
 }
 async function save() {
   if (!isReady.value) return;
-  const send = (): Promise<void> => (edited.value === "new" ? api.deviceRulesAdd(of.value, form.name, form.rules) : api.deviceRulesSet(of.value, form.name, form.rules, previous));
-  if (await act(t("user.saved", { name: name(form) }), send)) edited.value = null;
+  await act(() => (edited.value ? "" : t("user.saved", { name: name(form.value) })), send);
   await list.now();
 }
 async function remove(row: DeviceRules) {
@@ -72,24 +79,14 @@ async function remove(row: DeviceRules) {
     </data-table>
     <pager v-if="of !== 'all'" :list="list" />
   </section>
-  <el-dialog v-if="edited" model-value :title="t('device.rules')" width="min(640px, 94vw)" @close="edited = null">
+  <el-dialog v-if="edited" model-value :title="t('device.rules')" width="min(700px, 94vw)" @close="edited = null">
     <el-form label-position="top" @submit.prevent="save">
       <el-form-item v-if="of !== 'all'" :label="t(`device.of.${of}`)" for="rules-name">
-        <el-input id="rules-name" v-model="form.name" class="code" :disabled="edited === 'old'" spellcheck="false" autocapitalize="none" autofocus />
+        <el-input id="rules-name" v-model="form.name" class="code" :disabled="edited !== 'new'" spellcheck="false" autocapitalize="none" autofocus />
       </el-form-item>
-      <p class="form-note">{{ t("device.firstDecides") }}</p>
-      <fieldset v-for="(r, i) in form.rules" :key="i" class="filters" :aria-label="t('device.ruleN', { n: i + 1 })">
-        <el-select v-model="r.permission" :aria-label="t('device.permissionOf')">
-          <el-option v-for="p in ['allow', 'deny']" :key="p" :value="p" :label="t(`device.permission.${p}`)" />
-        </el-select>
-        <el-select v-model="r.action" :aria-label="t('device.actionOf')">
-          <el-option v-for="a in ['publish', 'subscribe', 'all']" :key="a" :value="a" :label="t(`device.action.${a}`)" />
-        </el-select>
-        <el-input v-model="r.topic" class="code" placeholder="press/${clientid}/#" :aria-label="t('device.topic')" spellcheck="false" autocapitalize="none" />
-        <el-button :aria-label="t('device.ruleDrop', { n: i + 1 })" @click="form.rules.splice(i, 1)">×</el-button>
-      </fieldset>
+      <p v-if="edited === 'review'" class="problem warn" role="alert">{{ t("device.review") }}</p>
+      <acl-entries v-model="form" />
       <div class="form-end">
-        <el-button data-test="rule-add" @click="ruleAdd">{{ t("device.ruleAdd") }}</el-button>
         <el-button type="primary" native-type="submit" :disabled="!isReady" data-test="rules-save">{{ t("act.save") }}</el-button>
       </div>
     </el-form>

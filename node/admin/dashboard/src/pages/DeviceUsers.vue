@@ -4,14 +4,17 @@ import { computed, reactive, ref } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { DeviceUser } from "../api/types";
-import { act, isSureOf } from "../lib/act";
+import { draftLoad, draftOf, draftSave, entryOf } from "../lib/aclDraft";
+import { act, isSure, isSureOf } from "../lib/act";
 import { clientsHit } from "../lib/hits";
 import { useList } from "../lib/list";
 import { mayAct } from "../lib/session";
+import AclEntries from "../components/AclEntries.vue";
 import DataTable from "../components/DataTable.vue";
 import DeviceSwitch from "../components/DeviceSwitch.vue";
 import MainButton from "../components/MainButton.vue";
 import Pager from "../components/Pager.vue";
+import UserAcl from "../components/UserAcl.vue";
 import UserImportDialog from "../components/UserImportDialog.vue";
 
 const { t } = useI18n();
@@ -21,32 +24,62 @@ const columns = computed(() => [
   { key: "user_id", label: t("device.name"), isCode: true },
   { key: "is_superuser", label: t("device.may") },
 ]);
-const edited = ref<"new" | "old" | null>(null);
+const edited = ref<"new" | "old" | "review" | null>(null);
 const isImporting = ref(false);
 const passwords = ref<InstanceType<typeof DeviceSwitch>>();
+const enforcement = ref<InstanceType<typeof DeviceSwitch>>();
 const form = reactive({ user_id: "", password: "", is_superuser: false, topic: "" });
-const isReady = computed(() => form.user_id !== "" && (edited.value === "old" || form.password !== ""));
+const stored = ref<DeviceUser>();
+const draft = ref(draftOf("users", "", []));
+const hasNewEntries = computed(() => !form.is_superuser && JSON.stringify(draft.value.rules) !== JSON.stringify(draft.value.previous));
+const isReady = computed(() => form.user_id !== "" && (edited.value !== "new" || form.password !== "") && (form.is_superuser || draft.value.rules.every((r) => r.topic !== "")));
 
-function open(user?: DeviceUser) {
+async function open(user?: DeviceUser) {
+  if (!(await act("", async () => (draft.value = user ? await draftLoad("users", user.user_id) : draftOf("users", "", []))))) return;
+  stored.value = user;
   edited.value = user ? "old" : "new";
   Object.assign(form, { user_id: user?.user_id ?? "", password: "", topic: "", is_superuser: user?.is_superuser ?? false });
 }
-async function saved(): Promise<void> {
-  edited.value = null;
+// The user's own entries restrict nothing while a later entry, or authorization.no_match, allows the other topics.
+async function offerDenial(name: string): Promise<void> {
+  const topics = (await api.deviceUsers({ user_id: name })).data[0]?.acl?.topics;
+  if (topics !== "all" && topics !== "not_denied") return;
+  if (!(await isSure(t("device.denyOthers"), t("device.denyOthersSure", { name }), t("device.denyOthers")))) return;
+  await draftSave(await draftLoad("users", name, [entryOf("deny", "#"), entryOf("deny", "$SYS/#")]));
+  await list.now();
+}
+async function saved(hasEntries = false): Promise<void> {
+  const { name, rules } = draft.value;
   isImporting.value = false;
   await list.now();
   await passwords.value?.offer(t("device.offer"));
+  if (!hasEntries) return;
+  await enforcement.value?.offer(t("device.offerAcl"));
+  const allowed = rules.filter((r) => r.permission === "allow").map((r) => r.topic);
+  if (allowed.length && !allowed.includes("#")) await act("", () => offerDenial(name));
+}
+// A name can have entries before it has a user, such as those of a deleted one. The form then shows them first.
+async function add(): Promise<void> {
+  const { user_id, password, is_superuser, topic } = form;
+  const entries = topic && !is_superuser ? await draftLoad("users", user_id, [entryOf("allow", topic)]) : draft.value;
+  stored.value = await api.deviceUserAdd({ user_id, password, is_superuser });
+  draft.value = entries;
+  form.password = "";
+  if (entries.previous.length) return void (edited.value = "review");
+  await change().finally(() => (edited.value &&= "old")); // a topic that is refused can be corrected
+}
+// Sends only what the operator has changed, so that an open form undoes nobody else's change.
+async function change(): Promise<void> {
+  const { user_id, password, is_superuser } = form;
+  const changes = { ...(password ? { password } : {}), ...(is_superuser === stored.value?.is_superuser ? {} : { is_superuser }) };
+  if (Object.keys(changes).length) stored.value = { ...stored.value, ...(await api.deviceUserChange(user_id, changes)) };
+  if (hasNewEntries.value) await draftSave(draft.value);
+  edited.value = null;
 }
 async function save() {
   if (!isReady.value) return;
-  const { user_id, password, is_superuser, topic } = form;
-  const done = await act(t("user.saved", { name: user_id }), async () => {
-    if (edited.value === "new") await api.deviceUserAdd({ user_id, password, is_superuser });
-    else await api.deviceUserChange(user_id, { is_superuser, ...(password ? { password } : {}) });
-    edited.value = "old"; // a topic that is refused can be corrected
-    if (topic && !is_superuser) await api.deviceRulesAdd("users", user_id, [{ permission: "allow", action: "all", topic }]);
-  });
-  await (done ? saved() : list.now());
+  const done = await act(() => (edited.value ? "" : t("user.saved", { name: form.user_id })), edited.value === "new" ? add : change);
+  await (done && !edited.value ? saved(hasNewEntries.value) : list.now());
 }
 async function remove(user: DeviceUser) {
   if (!(await isSureOf(t("user.delete"), () => clientsHit({ username: user.user_id }), t("device.deleteSure", { name: user.user_id })))) return;
@@ -59,6 +92,7 @@ async function remove(user: DeviceUser) {
   <main-button data-test="device-add" @click="open()">{{ t("user.add") }}</main-button>
   <p class="hint lead">{{ t("device.about") }}</p>
   <device-switch ref="passwords" name="authentication" />
+  <device-switch ref="enforcement" name="authorization" @turned="list.now()" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
     <el-input v-model="filter.search" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />
     <el-button native-type="submit">{{ t("list.search") }}</el-button>
@@ -67,7 +101,10 @@ async function remove(user: DeviceUser) {
   <section class="card flush">
     <data-table :list="list" :columns="columns" :rows="list.rows.value" :row-key="(u) => u.user_id" :caption="t('device.users')" :is-loading="list.isLoading.value"
       :error="list.error.value" :empty="filter.search ? t('list.noMatch') : t('user.none')">
-      <template #is_superuser="{ row }">{{ t(row.is_superuser ? "device.everything" : "device.byRules") }}</template>
+      <template #is_superuser="{ row }">
+        <user-acl v-if="row.acl" :acl="row.acl" :entries-max="3" />
+        <template v-else>{{ t("device.everything") }}</template>
+      </template>
       <template v-if="mayAct()" #actions="{ row }">
         <el-button size="small" data-test="device-change" @click="open(row)">{{ t("act.change") }}</el-button>
         <el-button size="small" data-test="device-delete" @click="remove(row)">{{ t("user.delete") }}</el-button>
@@ -75,18 +112,25 @@ async function remove(user: DeviceUser) {
     </data-table>
     <pager :list="list" />
   </section>
-  <user-import-dialog v-if="isImporting" @imported="saved" @close="isImporting = false" />
-  <el-dialog v-if="edited" model-value :title="t(edited === 'new' ? 'user.add' : 'user.change')" width="min(440px, 92vw)" @close="edited = null">
+  <p class="hint">{{ t("device.notShown") }}</p>
+  <user-import-dialog v-if="isImporting" @imported="saved()" @close="isImporting = false" />
+  <el-dialog v-if="edited" model-value :title="t(edited === 'new' ? 'user.add' : 'user.change')" :width="`min(${edited === 'new' ? 440 : 700}px, 92vw)`" @close="edited = null">
     <el-form label-position="top" @submit.prevent="save">
       <el-form-item :label="t('device.name')" for="device-name">
-        <el-input id="device-name" v-model="form.user_id" :disabled="edited === 'old'" autocomplete="off" autocapitalize="none" spellcheck="false" autofocus />
+        <el-input id="device-name" v-model="form.user_id" :disabled="edited !== 'new'" autocomplete="off" autocapitalize="none" spellcheck="false" autofocus />
       </el-form-item>
       <el-form-item :label="t(edited === 'new' ? 'device.password' : 'device.newPassword')" for="device-password">
         <el-input id="device-password" v-model="form.password" type="password" show-password autocomplete="new-password" />
       </el-form-item>
-      <el-form-item v-if="!form.is_superuser" :label="t('device.topicAllowed')" for="device-topic">
+      <el-form-item v-if="!form.is_superuser && edited === 'new'" :label="t('device.topicAllowed')" for="device-topic">
         <el-input id="device-topic" v-model="form.topic" class="code" placeholder="press/1/#" spellcheck="false" autocapitalize="none" />
       </el-form-item>
+      <template v-else-if="!form.is_superuser">
+        <el-form-item v-if="stored?.acl" :label="t('device.inForce')"><user-acl :acl="stored.acl" :entries-max="Infinity" /></el-form-item>
+        <p v-if="edited === 'review'" class="problem warn" role="alert">{{ t("device.review") }}</p>
+        <p>{{ t("device.ownEntries") }}</p>
+        <acl-entries v-model="draft" />
+      </template>
       <el-form-item><el-checkbox v-model="form.is_superuser">{{ t("device.superuser") }}</el-checkbox></el-form-item>
       <div class="form-end"><el-button type="primary" native-type="submit" :disabled="!isReady" data-test="device-save">{{ t("act.save") }}</el-button></div>
     </el-form>
