@@ -40,7 +40,7 @@ static inline __attribute__((always_inline)) bool dispatch(struct conn *c, uint8
     if (c->state == CONN_NEW) {
         if (f->first >> 4 != PACKET_CONNECT)
             return conn_fail(c, RC_PROTOCOL_ERROR, "The first packet must be CONNECT"); /* [MQTT-3.1.0-1] */
-        if (!connect_header_check(f->first, body, f->body_n, &fault))
+        if (!frame_check(f->first, decode_connect_version(body, f->body_n), &fault))
             return conn_fault(c, &fault);
         return on_connect(c, body, f->body_n);
     }
@@ -89,14 +89,15 @@ static inline __attribute__((always_inline)) bool dispatch(struct conn *c, uint8
     return conn_fail(c, RC_PROTOCOL_ERROR, "A packet that only a server sends");
 }
 
+static const char bad_length[] = "Remaining Length is not in its shortest form of at most four bytes";
+
 /* The frame at p, if its header is good. */
 static inline __attribute__((always_inline)) enum frame_status next_frame(struct conn *c, const uint8_t *p,
                                                                           size_t n, struct frame *f)
 {
     enum frame_status st = frame_peek(p, n, f);
     if (st == FRAME_MALFORMED) {
-        conn_fail(c, RC_MALFORMED_PACKET,
-                  "Remaining Length is not in its shortest form of at most four bytes");
+        conn_fail(c, RC_MALFORMED_PACKET, bad_length);
     } else if (st == FRAME_OK && (uint64_t)f->header_n + f->body_n > c->settings->packet_size_max &&
                !c->is_tunnel) { /* an edge checks the size, and then replaces an alias by its topic */
         conn_fail(c, RC_PACKET_TOO_LARGE,
@@ -104,6 +105,20 @@ static inline __attribute__((always_inline)) enum frame_status next_frame(struct
         st = FRAME_MALFORMED;
     }
     return st;
+}
+
+/* Gives the whole packet at p the shortest Remaining Length, because subscribers and leaders may get its
+ * bytes as they are. Returns how much later the packet begins now, or 0 if the connection is closing. */
+static size_t __attribute__((cold, noinline)) header_shorten(struct conn *c, uint8_t *p, struct frame f)
+{
+    if ((c->version ? c->version : decode_connect_version(p + f.header_n, f.body_n)) == MQTT_V5) {
+        conn_fail(c, RC_MALFORMED_PACKET, bad_length);
+        return 0;
+    }
+    const size_t spare = f.header_n - 1u - varint_size(f.body_n);
+    p[spare] = f.first;
+    varint_put(p + spare + 1, f.body_n);
+    return spare;
 }
 
 static inline bool waits_for_imports(const struct conn *c, const struct frame *f)
@@ -124,6 +139,10 @@ static inline __attribute__((always_inline)) size_t feed(struct conn *c, uint8_t
     while (at < n && c->state != CONN_CLOSING && !c->read_paused) {
         if (next_frame(c, buf + at, n - at, &f) != FRAME_OK || n - at < (size_t)f.header_n + f.body_n)
             break;
+        if (unlikely(frame_is_overlong(buf + at, &f))) {
+            at += header_shorten(c, buf + at, f);
+            continue;
+        }
         if (unlikely(waits_for_imports(c, &f))) {
             conn_congest(c);
             break;

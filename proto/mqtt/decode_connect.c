@@ -182,13 +182,13 @@ bool decode_connect(uint8_t *body, uint32_t n, struct connect *con, struct fault
     return true;
 }
 
-bool connect_header_check(uint8_t first, const uint8_t *body, uint32_t n, struct fault *f)
+enum mqtt_version decode_connect_version(const uint8_t *body, uint32_t n)
 {
     struct cursor c = {body, body + n};
     struct connect con = {0};
     struct fault ignored; /* the decoder says it */
 
-    return frame_check(first, version_take(&c, &con, &ignored) ? con.version : MQTT_V5, f);
+    return version_take(&c, &con, &ignored) ? con.version : MQTT_V5;
 }
 
 bool decode_connect_client_id(const uint8_t *body, uint32_t n, struct bytes *client_id)

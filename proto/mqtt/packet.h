@@ -50,7 +50,7 @@ struct frame {
 };
 
 /* Looks at the fixed header only: FRAME_OK says nothing about whether the body is there yet.
- * FRAME_MALFORMED: a fifth length byte, or an over-long encoding [MQTT-1.5.5-1]. */
+ * FRAME_MALFORMED: a fifth length byte. */
 static inline enum frame_status frame_peek(const uint8_t *p, size_t n, struct frame *f)
 {
     if (n < 2)
@@ -69,10 +69,17 @@ static inline enum frame_status frame_peek(const uint8_t *p, size_t n, struct fr
         if (p[i] < 0x80) {
             f->header_n = (uint8_t)(i + 1);
             f->body_n = v;
-            return p[i] ? FRAME_OK : FRAME_MALFORMED;
+            return FRAME_OK;
         }
     }
     return FRAME_MALFORMED;
+}
+
+/* Whether the Remaining Length of the frame at p is longer than its shortest form. Only MQTT 5 forbids that
+ * [MQTT-1.5.5-1]. */
+static inline bool frame_is_overlong(const uint8_t *p, const struct frame *f)
+{
+    return f->header_n > 2 && !p[f->header_n - 1];
 }
 
 static inline uint8_t *varint_put(uint8_t *p, uint32_t v)
@@ -144,8 +151,8 @@ struct connect {
  * place, hence the body is not const. */
 bool decode_connect(uint8_t *body, uint32_t n, struct connect *c, struct fault *f);
 
-/* The fixed header of a CONNECT, in the version that its body names: 3.1 does not use the flags. */
-bool connect_header_check(uint8_t first, const uint8_t *body, uint32_t n, struct fault *f);
+/* The version by which the fixed header of a CONNECT is checked: the one that its body names, or MQTT 5. */
+enum mqtt_version decode_connect_version(const uint8_t *body, uint32_t n);
 
 /* Only as far as the client id, for finding its home before anything is done with it. Answers false when
  * the packet is malformed before that point. */

@@ -151,6 +151,25 @@ class VariableByteIntegers(Case):
                 c.expect_disconnect(0x81)
 
     @statement("MQTT-1.5.5-1")
+    def test_only_mqtt_5_forbids_an_overlong_remaining_length(self) -> None:
+        """The CONNECT finds its session, and subscribers get the shortest form."""
+        def overlong(short: bytes) -> bytes:
+            return bytes(short[:1] + varint(short[1], 4) + short[2:])
+
+        self.raw().send(overlong(connect(unique()))).expect_closed(allow=())
+        for v in (V31, V311):
+            name, topic = unique("c")[-23:], unique()
+            old, c = self.raw(v), self.raw(v)
+            old.connect(name)
+            self.assertEqual(c.send(overlong(connect(name, v))).recv(CONNACK).reason, 0)
+            old.expect_closed()
+            c.send(overlong(subscribe(1, [(topic, 0)], version=v))).recv(SUBACK)
+            for size in (1, 200, 5000, 300000):
+                c.send(packet(PUBLISH, 0, text(topic) + b"x" * size, length_size=4))
+                self.assertEqual(c.recv_publish().raw, publish(topic, b"x" * size, version=v))
+            c.send(overlong(pingreq())).recv(PINGRESP)
+
+    @statement("MQTT-1.5.5-1")
     @versions()
     def test_five_byte_remaining_length(self, v):
         """It must be seen at the fifth byte, without waiting for the packet."""

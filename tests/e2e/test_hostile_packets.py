@@ -24,7 +24,7 @@ class Lengths(HostileCase):
 
     @release_build
     def test_row_01_remaining_length(self):
-        """Five continuation bytes and over-long encodings are known to be wrong at once, a packet that never comes whole
+        """Five continuation bytes and over-long encodings of MQTT 5 are malformed, a packet that never comes whole
         ends with the time limit: for CONNECT mqtt.idle_timeout, later the keep alive."""
         with self.attack(self.broker, 5) as watch:
             for data in (b"\x10\x80\x80\x80\x80\x01", b"\x10\xff\xff\xff\xff", b"\x10\x80\x80\x80\x80", b"\x10\x90\x80\x00"):

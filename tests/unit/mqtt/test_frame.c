@@ -24,10 +24,10 @@ static const struct {
     {"30ffffff7f00", FRAME_OK, 5, PACKET_BODY_MAX},
     {"3080808080", FRAME_MALFORMED, 0, 0}, /* a fifth length byte would follow */
     {"30ffffffff01", FRAME_MALFORMED, 0, 0},
-    {"308000", FRAME_MALFORMED, 0, 0}, /* MQTT-1.5.5-1 */
-    {"30ff00", FRAME_MALFORMED, 0, 0},
-    {"30808000", FRAME_MALFORMED, 0, 0},
-    {"3080808000", FRAME_MALFORMED, 0, 0},
+    {"308000", FRAME_OK, 3, 0}, /* over-long */
+    {"30ff00", FRAME_OK, 3, 127},
+    {"30808000", FRAME_OK, 4, 0},
+    {"3080808000", FRAME_OK, 5, 0},
 };
 
 static void lengths_are_read(void **state)
@@ -43,6 +43,7 @@ static void lengths_are_read(void **state)
             assert_int_equal(f.header_n, frames[i].header_n);
             assert_int_equal(f.body_n, frames[i].body_n);
             assert_int_equal(f.first, b.p[0]);
+            assert_int_equal(frame_is_overlong(b.p, &f), f.header_n > 1 + varint_size(f.body_n));
         }
         buf_free(&b);
     }
