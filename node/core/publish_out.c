@@ -34,7 +34,13 @@ bool conn_has_room_beyond(const struct conn *c)
 
 bool conn_has_room_for(const struct conn *c, uint32_t payload_n)
 {
-    return outbuf_bytes(&c->out) < (uint64_t)OUT_LARGE * payload_n && c->shard->outpool.bytes <= OUT_BUDGET;
+    const uint64_t n = outbuf_bytes(&c->out);
+    if (c->shard->outpool.bytes > OUT_BUDGET)
+        return false;
+    /* A blocked reader has copies of the small payloads, and references to the large ones. */
+    if (payload_n < OUTBUF_REF_MIN)
+        return c->write_blocked && n - c->out.seg_bytes < c->settings->outbuf_bytes_max;
+    return n < (uint64_t)OUT_LARGE * payload_n;
 }
 
 /* ---- topic aliases towards the client ------------------------------------------------------------- */
@@ -165,7 +171,8 @@ static inline bool is_in_input(const struct shard *sh, const struct conn *c, con
 {
     const struct outshare *in = sh->outpool.input;
     return in && p->m.payload.n >= OUTBUF_INPUT_MIN && !p->is_for_many &&
-           (in->is_lasting || (!c->write_blocked && !c->out_held)) && outshare_has(in, p->m.payload);
+           ((!c->write_blocked && !c->out_held) || (in->is_lasting && p->m.payload.n >= OUTBUF_REF_MIN)) &&
+           outshare_has(in, p->m.payload);
 }
 
 static inline struct publish_out out_for(struct shard *sh, const struct conn *c, const struct publication *p,

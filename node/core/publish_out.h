@@ -29,7 +29,7 @@ static inline bool conn_has_room(const struct conn *c)
     return __builtin_expect(outbuf_bytes(&c->out) < OUT_FLOOR, 1) || conn_has_room_beyond(c);
 }
 /* For a payload of this size: some may wait however large they are, since a link takes one after the other.
- */
+ * Large payloads do not take the room of small ones. */
 bool conn_has_room_for(const struct conn *c, uint32_t payload_n);
 
 /* Whether the packet would be within the client's Maximum Packet Size. */

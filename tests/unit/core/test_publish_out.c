@@ -114,6 +114,34 @@ static void a_few_large_ones_may_wait(void **state)
     broker_free(b);
 }
 
+static void large_ones_leave_room_for_small_ones(void **state)
+{
+    (void)state;
+    struct broker *b = broker_new();
+    struct client p, s;
+    const unsigned fitting = b->settings.outbuf_bytes_max / PAYLOAD;
+    open_sender(b, &p, &sender5);
+    open_sender(b, &s, &(struct connect_how){.id = "slow", .version = V311, .clean = true});
+    client_subscribe(&s, 1, "t", 0);
+    expect_suback(&s, 1, 0);
+    s.conn.write_blocked = 1;
+    for (unsigned i = 0; i < 4; i++) {
+        publish_of(&p, 0, 0, LARGE);
+        publish_of(&p, 0, 0, 2);
+    }
+    assert_int_equal(broker_count(b, C_DROPPED_SLOW_READER), 0);
+    for (unsigned i = 0; i < 2 * fitting; i++)
+        publish_of(&p, 0, 0, PAYLOAD);
+    assert_in_range(broker_count(b, C_DROPPED_SLOW_READER), fitting, fitting + 10); /* headers count too */
+    for (unsigned i = 0; i < 4; i++) {
+        expect_large(&s, 0, LARGE);
+        expect_large(&s, 0, 2);
+    }
+    client_lose(&s);
+    client_lose(&p);
+    broker_free(b);
+}
+
 /* A worker reads into a buffer that can be sent from: one subscriber more is no copy more. Who is behind does
  * not hold the buffer up. */
 static void what_was_read_is_sent_from_there(void **state)
@@ -166,6 +194,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_has_its_own),
         cmocka_unit_test(a_few_large_ones_may_wait),
+        cmocka_unit_test(large_ones_leave_room_for_small_ones),
         cmocka_unit_test(what_was_read_is_sent_from_there),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
