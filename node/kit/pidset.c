@@ -33,6 +33,11 @@ static uint32_t place_of(const struct pidset *s, uint16_t id)
     return at;
 }
 
+static bool is_crowded(const struct pidset *s, uint32_t n)
+{
+    return n * 4 > (s->mask + 1) * 3;
+}
+
 static void grow(struct pidset *s)
 {
     struct pidset_item *old = s->v;
@@ -52,7 +57,7 @@ bool pidset_add(struct pidset *s, uint16_t id, uint32_t now_s)
     if (s->v[at].id)
         return false;
     s->v[at] = (struct pidset_item){.id = id, .since_s = now_s};
-    if (++s->n * 4 > (s->mask + 1) * 3)
+    if (is_crowded(s, ++s->n))
         grow(s);
     return true;
 }
@@ -117,6 +122,9 @@ void pidset_write(const struct pidset *s, uint8_t *ids, uint8_t *tags)
 struct pidset *pidset_read(struct bytes ids, struct bytes tags, uint32_t now_s)
 {
     struct pidset *s = ids.n ? pidset_new() : NULL;
+    /* The ids come in the order of their places, so in a smaller table they would form one long run. */
+    while (s && s->mask <= UINT16_MAX && is_crowded(s, ids.n / 2))
+        grow(s);
     for (size_t i = 0; i < ids.n / 2; i++) {
         const uint16_t id = be16_get(ids.p + 2 * i);
         if (!id || !pidset_add(s, id, now_s) || i >= tags.n / 4)
@@ -130,11 +138,11 @@ struct pidset *pidset_read(struct bytes ids, struct bytes tags, uint32_t now_s)
     return s;
 }
 
-uint16_t pidset_older(const struct pidset *s, uint32_t since_s)
+uint32_t pidset_expire(struct pidset *s, uint32_t since_s)
 {
-    for (uint32_t i = 0; i <= s->mask; i++) {
-        if (s->v[i].id && s->v[i].since_s < since_s)
-            return s->v[i].id;
-    }
-    return 0;
+    const uint32_t before = s->n;
+    for (uint32_t i = 0; i <= s->mask; i++)
+        while (s->v[i].id && s->v[i].since_s < since_s) /* another id may move into the gap */
+            pidset_del(s, s->v[i].id);
+    return before - s->n;
 }

@@ -44,7 +44,7 @@ uint32_t *pidset_tag(struct pidset *s, uint16_t id);
 void pidset_write(const struct pidset *s, uint8_t *ids, uint8_t *tags);
 /* Returns a set of what pidset_write() wrote, or NULL without ids. Tags that are missing are 0. */
 struct pidset *pidset_read(struct bytes ids, struct bytes tags, uint32_t now_s);
-/* An id that came before `since_s`, or 0. */
-uint16_t pidset_older(const struct pidset *s, uint32_t since_s);
+/* Deletes the ids that came before `since_s`, and returns their number. */
+uint32_t pidset_expire(struct pidset *s, uint32_t since_s);
 
 #endif

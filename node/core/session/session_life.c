@@ -288,13 +288,10 @@ static void await_rel_expire(struct session *s)
     struct shard *sh = s->shard;
     uint32_t rel_s = s->conn->settings->await_rel_timeout_s;
     uint32_t now_s = (uint32_t)(sh->now_ms / 1000);
-    uint16_t id;
-    while (s->rx2 && rel_s && now_s > rel_s && (id = pidset_older(s->rx2, now_s - rel_s))) {
-        pidset_del(s->rx2, id);
-        COUNT(sh, DROPPED_AWAIT_REL);
-        if (session_is_persistent(s))
-            persist_touch(s);
-    }
+    const uint32_t expired = s->rx2 && rel_s && now_s > rel_s ? pidset_expire(s->rx2, now_s - rel_s) : 0;
+    sh->counters.v[C_DROPPED_AWAIT_REL] += expired;
+    if (expired && session_is_persistent(s))
+        persist_touch(s);
     session_timer_start(s);
 }
 

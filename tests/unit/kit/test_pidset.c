@@ -18,15 +18,13 @@ struct model {
     uint32_t n;
 };
 
-static void check_older(const struct pidset *s, const struct model *m, uint32_t since_s)
+static void check_expiry(struct pidset *s, struct model *m, uint32_t since_s)
 {
-    uint32_t older = 0;
-    for (uint32_t id = 1; id < IDS; id++)
-        older += m->is_in[id] && m->since_s[id] < since_s;
-    uint16_t got = pidset_older(s, since_s);
-    assert_int_equal(got != 0, older != 0);
-    if (got)
-        assert_true(m->is_in[got] && m->since_s[got] < since_s);
+    m->n -= pidset_expire(s, since_s);
+    for (uint32_t id = 1; id < IDS; id++) {
+        m->is_in[id] &= m->since_s[id] >= since_s;
+        assert_int_equal(pidset_has(s, (uint16_t)id), m->is_in[id]);
+    }
 }
 
 static void holds_as_an_array_does(void **state)
@@ -56,7 +54,7 @@ static void holds_as_an_array_does(void **state)
         uint16_t other = (uint16_t)random_u32(&r);
         assert_int_equal(pidset_has(s, other), m->is_in[other]);
         if (step % 500 == 0)
-            check_older(s, m, random_below(&r, step + 2));
+            check_expiry(s, m, random_below(&r, step + 2));
     }
     for (uint32_t id = 0; id < IDS; id++)
         assert_int_equal(pidset_has(s, (uint16_t)id), m->is_in[id]);
@@ -77,7 +75,7 @@ static void holds_every_id(void **state)
         assert_true(pidset_del(s, (uint16_t)id));
     }
     assert_int_equal(s->n, 0);
-    assert_int_equal(pidset_older(s, UINT32_MAX), 0);
+    assert_int_equal(pidset_expire(s, UINT32_MAX), 0);
     pidset_free(s);
 }
 
