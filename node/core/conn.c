@@ -213,6 +213,8 @@ void conn_pace(struct conn *c)
                  (c->pace && c->pace->until_ms) || (c->read_paused ? n > ACKQ_RESUME : n >= ACKQ_PAUSE);
     if (pause != c->read_paused) {
         c->read_paused = pause;
+        if (!pause && c->state == CONN_OPEN) /* the client was silent because nobody listened */
+            c->rx_ms = c->shard->now_ms;
         conn_mark_dirty(c);
     }
 }

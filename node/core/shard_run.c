@@ -18,6 +18,7 @@
 #include "node/core/pace.h"
 #include "node/core/partition/dispatch.h"
 #include "node/core/partition/message.h"
+#include "node/core/partition/tunnel/edge.h"
 #include "node/core/partition/tunnel/tunnel.h"
 #include "node/core/publication.h"
 #include "node/core/queue/long_queue.h"
@@ -39,7 +40,10 @@
 
 #include <stdlib.h>
 
-enum { UNREAD_LOOK_MS = 250 }; /* the Keep Alive of a client that is not read is looked at again so soon */
+enum {
+    UNREAD_LOOK_MS = 250,   /* an extended Keep Alive is looked at again so soon */
+    UNREAD_MS_MAX = 300000, /* a live client has given up by then, because it gets no PINGRESP */
+};
 
 /* A shard from its start to its end: everything that belongs to it is made, looked at in each turn, and
  * freed. */
@@ -155,6 +159,18 @@ void shard_free(struct shard *sh)
     free(sh);
 }
 
+/* Returns how long the client may be silent beyond its Keep Alive, because it waits for the broker. */
+static uint64_t keep_alive_extension_ms(const struct conn *c)
+{
+    const struct edge *e = conn_extra(c)->edge;
+    const bool awaits_verdict = late_waits(c) || conn_extra(c)->exchange;
+    if (e && edge_awaits_client(e) && !awaits_verdict)
+        return 0;
+    if (c->read_paused)
+        return UNREAD_MS_MAX;
+    return e && e->pings ? TUNNEL_GRACE_MS + peers_disk_wait_ms(&c->shard->node->peers) : 0;
+}
+
 static void conn_on_timer(struct conn *c)
 {
     struct shard *sh = c->shard;
@@ -180,11 +196,7 @@ static void conn_on_timer(struct conn *c)
         return;
     }
     uint64_t deadline = c->rx_ms + c->keep_alive_ms;
-    const struct conn_extra *x = c->extra;
-    bool is_unread = late_waits(c) ||
-                     (x && (x->exchange || c->is_edge_full || !list_is_empty(&x->congested_link))) ||
-                     (x && x->edge && x->edge->pings); /* the client waits for a leader that does not read */
-    if (is_unread && sh->now_ms >= deadline)
+    if (sh->now_ms >= deadline && sh->now_ms - deadline < keep_alive_extension_ms(c))
         deadline = sh->now_ms + UNREAD_LOOK_MS;
     if (c->pace && c->pace->until_ms) /* nobody listens to it */
         deadline = c->pace->until_ms + c->keep_alive_ms;

@@ -286,6 +286,9 @@ static void on_writable(struct ioconn *ic)
         ioconn_wait_read(ic);
         break;
     case IOCONN_CORE:
+        /* A client that its edge does not read can show only by reading that it is alive. */
+        if (ic->u.core.state == CONN_EDGE && ic->u.core.is_edge_full)
+            progress_note(ic);
         if (ic->u.core.state != CONN_CLOSING)
             core_write(ic);
         break;

@@ -157,6 +157,8 @@ static void tunnel_lose(struct edge *e)
     if (e->state != EDGE_OPEN && e->conn) {
         e->state = EDGE_ASKING;
     } else if (e->conn) {
+        if (e->pings && !edge_awaits_client(e))
+            edge_on_progress(e);
         for (; e->pings; e->pings--)
             conn_pingresp(e->conn);
         if (!e->deadline_ms)
@@ -415,6 +417,7 @@ void edge_on_message(struct shard *sh, const struct shard_message *m)
         on_close(e, m);
     } else if (m->kind == MESSAGE_LEADER_CREDIT) {
         e->credit += (uint32_t)m->leader_credit.bytes;
+        edge_on_progress(e);
         edge_pace(e);
     }
 }

@@ -59,6 +59,8 @@ bool edge_on_packet(struct conn *c, uint8_t *packet, const struct frame *f);
 void edge_on_answer(struct edge *e, unsigned type, uint16_t packet_id);
 /* Gives the leader credit if the client keeps up, and stops or resumes reading as the window demands. */
 void edge_pace(struct edge *e);
+/* The leader has done its part. If the client was silent because it waited, its Keep Alive begins anew. */
+void edge_on_progress(struct edge *e);
 /* Sends MESSAGE_REOPEN, and the packets that are kept, into a new tunnel. */
 void edge_hand_over(struct edge *e);
 void edge_relay_fini(struct edge *e);
@@ -69,6 +71,12 @@ void edge_relay_fini(struct edge *e);
 void edge_deliver(struct edge *e, const struct message_packets *m);
 /* Goes on with the messages that wait for a plugin, in the proxy's queue. */
 void edge_pump(struct edge *e);
+
+/* Whether the leader can send nothing, not even an answer, until the client reads. */
+static inline bool edge_awaits_client(const struct edge *e)
+{
+    return e->consumed >= TUNNEL_WINDOW_BYTES && e->conn->write_blocked;
+}
 
 static inline bool edge_has_waiting(const struct edge *e)
 {

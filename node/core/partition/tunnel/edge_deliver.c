@@ -141,9 +141,8 @@ static void on_leader_packet(struct edge *e, unsigned type, struct cursor body)
 {
     uint16_t packet_id;
     if (type == PACKET_PINGRESP && e->pings) {
+        edge_on_progress(e);
         e->pings--;
-        if (e->conn)
-            e->conn->rx_ms = e->shard->now_ms; /* it was silent because it waited for this */
     }
     if (type < PACKET_PUBACK || type > PACKET_UNSUBACK || !cursor_u16(&body, &packet_id) || !packet_id)
         return;
@@ -182,6 +181,8 @@ void edge_deliver(struct edge *e, const struct message_packets *m)
     buffer_fini(&ids);
     e->passed = m->passed;
     e->consumed += m->packets.n;
+    if (e->consumed >= TUNNEL_WINDOW_BYTES) /* the leader has sent all that it may */
+        edge_on_progress(e);
     if (!m->has_more_retained && e->subscribes.n)
         buffer_fini(&e->subscribes);
     if (e->conn && edge_has_waiting(e))

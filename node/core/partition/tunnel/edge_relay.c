@@ -62,6 +62,12 @@ void edge_pace(struct edge *e)
     conn_pace(c);
 }
 
+void edge_on_progress(struct edge *e)
+{
+    if (e->conn && e->state == EDGE_OPEN && (e->conn->is_edge_full || e->pings))
+        e->conn->rx_ms = e->shard->now_ms;
+}
+
 /* verdict.p NULL: there is none. */
 static void packet_send(struct edge *e, struct message_judged m)
 {

@@ -9,6 +9,7 @@
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
 #include "node/core/envelope.h"
+#include "node/core/pace.h"
 #include "node/core/partition/slices.h"
 #include "node/core/partition/tunnel/hello.h"
 #include "node/core/partition/stream/sender.h"
@@ -250,7 +251,8 @@ static bool packet_feed(struct tunnel *t, const struct message_judged *judged)
     t->stamp = 0;
     t->is_replay = false;
     t->consumed += is_used ? n : 0;
-    if (t->consumed >= TUNNEL_CREDIT_BYTES) {
+    /* Credit also shows the edge that a client is still being read, however low its rate limit is. */
+    if (t->consumed >= TUNNEL_CREDIT_BYTES || (c->pace && c->pace->until_ms)) {
         SEND(c->shard, &t->end, leader_credit, .bytes = t->consumed);
         t->consumed = 0;
     }
