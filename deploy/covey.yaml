@@ -578,13 +578,14 @@ mqtt:
   #max_inflight: 32
 
   # QoS 1 and 2 messages that one client may have in flight to Covey at a time (Receive Maximum).
-  # Raise it when a distant client publishes too slowly.
+  # Raise it when a distant client publishes too slowly. A client that exceeds it is disconnected
+  # only if you set this key or mqtt.max_awaiting_rel.
   # Value: a number from 1 to 65535 (reload)
   # Example: 1000
   #receive_maximum: 100
 
-  # QoS 2 messages of one client that may wait for PUBREL at a time. Raise it when publishers of QoS
-  # 2 are refused with 0x93.
+  # QoS 2 messages of one client that may wait for PUBREL at a time. Raise it together with
+  # mqtt.receive_maximum: the lower of the two is in force.
   # Value: a number from 1 to 65535, or 0 or infinity for no limit (reload)
   # Example: 1000
   #max_awaiting_rel: 100

@@ -208,13 +208,15 @@ static void qos2_remember(struct conn *c, uint16_t packet_id, uint32_t tag)
         session_timer_start(s);
 }
 
-/* The QoS 2 message counts against the Receive Maximum until its PUBCOMP. */
+/* The QoS 2 message counts against the Receive Maximum until its PUBCOMP. Without a hard limit, conn_pace()
+ * slows the client down. That does not wait for PUBREL packets, which may lie behind further messages. */
 static bool receive_is_full(const struct conn *c)
 {
     const struct session *s = c->session;
     if (c->version != MQTT_V5)
         return false; /* 3.x has no such limit; ids are its bound */
-    return c->receive_used + pidset_fresh(s->rx2) >= c->settings->receive_max;
+    return c->receive_used + pidset_fresh(s->rx2) >= c->settings->receive_max &&
+           !c->settings->is_receive_max_soft;
 }
 
 /* The id is remembered durably before PUBREC says so. */
@@ -262,13 +264,6 @@ publish_acked(struct conn *c, struct publication *pub, const struct match *match
     }
     if (receive_is_full(c))
         return conn_fail(c, RC_RECEIVE_MAXIMUM_EXCEEDED, "More unacknowledged PUBLISH than Receive Maximum");
-    uint32_t rel_max = c->settings->awaiting_rel_max;
-    if (rel_max && c->version == MQTT_V5 && s->rx2 && s->rx2->n >= rel_max) {
-        COUNT(c->shard, REFUSED_AWAIT_REL);
-        ack_send(c, PACKET_PUBREC, pub->packet_id, RC_QUOTA_EXCEEDED,
-                 "Too many QoS 2 messages wait for their PUBREL");
-        return true;
-    }
     qos2_remember(c, pub->packet_id, tag);
     const uint64_t topic = is_again && pub->m.retain && !match->special ? match->hash : 0;
     enum reason code = publish_route(c, pub, match);

@@ -16,7 +16,7 @@ FULL_WINDOWS = {"mqtt.receive_maximum": 65535, "mqtt.max_inflight": 65535, "mqtt
 
 class Acknowledgements(HostileCase):
     def setUp(self):
-        self.broker = self.node()
+        self.broker = self.node({"mqtt.receive_maximum": 100})
 
     def session(self, client_id=None, **options):
         return self.connected(self.broker, client_id, [(SESSION_EXPIRY, 300)], clean=False, **options)

@@ -84,6 +84,16 @@ static bool clients_bring_acls(const struct config *conf)
            conf->has_user_sources;
 }
 
+static void receive_max_add(struct settings *set, const struct config *conf)
+{
+    const struct config_mqtt *m = &conf->mqtt;
+    set->receive_max =
+        clamp16(m->receive_maximum < m->max_awaiting_rel ? m->receive_maximum : m->max_awaiting_rel);
+    set->is_receive_max_soft = config_item_is_soft(config_item_find(conf, "mqtt.receive_maximum")) &&
+                               (config_item_is_soft(config_item_find(conf, "mqtt.max_awaiting_rel")) ||
+                                m->max_awaiting_rel == CONFIG_INFINITY);
+}
+
 static void definitions_add(struct settings *set, const struct config *conf)
 {
     set->rewrite_rules = conf->rewrite_rules;
@@ -118,8 +128,6 @@ struct settings settings_of(const struct config *conf)
         .share_strategy = m->shared_subscription_strategy,
         .idle_timeout_ms = clamp32(m->idle_timeout_ms),
         .inflight_max = clamp16(m->max_inflight),
-        .receive_max =
-            clamp16(m->receive_maximum < m->max_awaiting_rel ? m->receive_maximum : m->max_awaiting_rel),
         .await_rel_timeout_s = seconds_or_zero(m->await_rel_timeout_ms),
         .session_expiry_default_s = seconds(m->session_expiry_interval_ms),
         .session_expiry_max_s = seconds(m->max_session_expiry_interval_ms),
@@ -160,6 +168,7 @@ struct settings settings_of(const struct config *conf)
         .overload = overload_limits_of(conf),
         .limits = {quota_of(conf, LIMIT_USER), quota_of(conf, LIMIT_ADDRESS), quota_of(conf, LIMIT_TENANT)},
     };
+    receive_max_add(&set, conf);
     definitions_add(&set, conf);
     return set;
 }

@@ -71,12 +71,13 @@
     KEY("mqtt.max_inflight", INT, RELOAD, mqtt.max_inflight, "32", 1, 65535, NULL,                           \
         "QoS 1 and 2 messages that may be in flight to one client at a time; the client may ask for fewer (Receive Maximum)", \
         "Raise it when messages reach a distant client too slowly.", "100"),                                 \
-    KEY("mqtt.receive_maximum", INT, RELOAD, mqtt.receive_maximum, "100", 1, 65535, NULL,                    \
+    KEY("mqtt.receive_maximum", INT, RELOAD | SOFT, mqtt.receive_maximum, "100", 1, 65535, NULL,             \
         "QoS 1 and 2 messages that one client may have in flight to Covey at a time (Receive Maximum)",      \
-        "Raise it when a distant client publishes too slowly.", "1000"),                                     \
-    KEY("mqtt.max_awaiting_rel", INT, RELOAD | INF | ZERO_INF, mqtt.max_awaiting_rel, "100", 1, 65535, NULL, \
-        "QoS 2 messages of one client that may wait for PUBREL at a time",                                   \
-        "Raise it when publishers of QoS 2 are refused with 0x93.", "1000"),                                 \
+        "Raise it when a distant client publishes too slowly. A client that exceeds it is disconnected only if you set this key or mqtt.max_awaiting_rel.", \
+        "1000"),                                                                                             \
+    KEY("mqtt.max_awaiting_rel", INT, RELOAD | INF | ZERO_INF | SOFT, mqtt.max_awaiting_rel, "100", 1,       \
+        65535, NULL, "QoS 2 messages of one client that may wait for PUBREL at a time",                      \
+        "Raise it together with mqtt.receive_maximum: the lower of the two is in force.", "1000"),           \
     KEY("mqtt.await_rel_timeout", DURATION, RELOAD | SECONDS | INF, mqtt.await_rel_timeout_ms, "300s",       \
         MS_S, MS_MAX, NULL,                                                                                  \
         "how long Covey keeps a QoS 2 message that waits for its PUBREL",                                    \

@@ -71,6 +71,7 @@ static struct bytes listener_pack(const struct settings *set, const char *node)
     m.publisher_properties = (char *)(uintptr_t)set->publisher_properties;
     m.has_port = set->port != 0;
     m.port = set->port;
+    m.has_is_receive_max_soft = m.is_receive_max_soft = set->is_receive_max_soft;
     m.n_values = array_len(values);
     m.values = values;
     return proto_pack(&m.base);
@@ -220,6 +221,7 @@ static bool settings_read(struct settings *set, const Covey__Tunnel__Listener *m
                                  attrs_find(bytes_str(m->client_attrs), bytes_str(ATTR_TENANT)).n != 0,
                              .publisher_properties = m->publisher_properties,
                              .response_info = m->response_info,
+                             .is_receive_max_soft = m->is_receive_max_soft != 0,
                              .port = (uint16_t)m->port};
 #define X(field)           \
     if (at == m->n_values) \
