@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/mesh/mesh_i.h"
 
+#include "node/core/shard_i.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/publish_entry.h"
@@ -170,6 +171,27 @@ void forward_give_up(struct mesh *m, struct peer *p)
     for (struct fchunk *c = p->waits; c; c = c->next)
         chunk_give_up(m, p, c);
     waits_trim(m, p);
+}
+
+static void on_dropped(struct shard *sh, void *count)
+{
+    sh->counters.v[C_DROPPED_DEBTS_FULL] += *(uint64_t *)count;
+    free(count);
+}
+
+void forward_count_dropped(struct mesh *m, const struct peer *p)
+{
+    uint64_t count = 0;
+    for (uint64_t seq = p->link.tx_acked; seq < p->link.tx_next; seq++) {
+        struct frame_buf *f = p->link.ring[seq & p->link.mask];
+        if (f->b[RPC_FRAME_HEADER_N - 1] != RPC_PUBLISHES)
+            continue;
+        struct cursor at = cursor_of(bytes_of(frame_buf_body(f), f->n - RPC_FRAME_HEADER_N));
+        for (struct publish_entry e; publish_entry_take(&at, &e);)
+            count += !may_redispatch(&e);
+    }
+    if (count)
+        mesh_call(m, 0, on_dropped, free, mem_dup(&count, sizeof count));
 }
 
 void forward_step(struct mesh *m, struct peer *p)

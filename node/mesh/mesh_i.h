@@ -312,6 +312,8 @@ bool forward_on_results(struct mesh *m, struct peer *p, struct bytes body);
 void forward_on_unlink(struct mesh *m, struct peer *p);
 /* The peer is dead, or its conversation begins anew: no answer will come. */
 void forward_give_up(struct mesh *m, struct peer *p);
+/* Counts the messages in the link's ring, which is about to be dropped because the peer is dead. */
+void forward_count_dropped(struct mesh *m, const struct peer *p);
 void forward_step(struct mesh *m, struct peer *p); /* time limit */
 bool forward_on_publishes(struct mesh *m, struct peer *p, struct bytes body);
 void forward_on_arrived(struct mesh *m, struct arrivals *a);

@@ -231,6 +231,7 @@ void peer_on_dead(struct mesh *m, struct peer *p, const char *why)
     journal_tell(m, p, JOURNAL_NODE_GIVEN_UP, why);
     /* The next conversation begins anew. */
     p->leave_ms = 0;
+    forward_count_dropped(m, p);
     link_fini(&p->link);
     link_init(&p->link, m->conf.ring_bytes_max);
     forward_give_up(m, p);

@@ -84,3 +84,18 @@ class Presence(PartitionCase):
         shutil.rmtree(nodes[2].data)
         nodes[2].start()
         self.assertEqual(sorted(watcher.recv_publish().topic for _ in names), sorted(f"gone/{name}" for name in names))
+
+
+class Losses(PartitionCase):
+    def test_messages_that_waited_for_a_dead_node_are_counted(self) -> None:
+        """Those of a clean publisher wait in the link, and those of persistent ones at their leaders, if these are alive."""
+        nodes, count = self.replicated({"cluster.subscribe_barrier_timeout": "5s"}), 50
+        self.await_spread(nodes)
+        clean, persistent = self.connected(nodes[0]), [self.stored(nodes[0], name) for name in IDS]
+        self.connected(nodes[2]).subscribe("t", qos=1)
+        nodes[2].freeze()
+        self.addCleanup(nodes[2].thaw)
+        clean.send(*(wire.publish("t", b"", 1, n + 1) for n in range(count)))
+        for client in persistent:
+            client.send(wire.publish("t", b"", 1, 1))
+        until(lambda: count < sum(nodes[i].counted("messages.dropped.node_away") for i in (0, 1)) <= count + len(IDS), 60, nodes.log)

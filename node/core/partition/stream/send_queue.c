@@ -333,8 +333,10 @@ void send_queue_spill(struct send_queue *q)
 
 void send_queue_discard(struct send_queue *q)
 {
-    list_each_safe (at, &q->unsent)
+    list_each_safe (at, &q->unsent) {
+        COUNT(q->source->shard, DROPPED_DEBTS_FULL);
         entry_finish(q, container_of(at, struct entry, link), RC_SUCCESS);
+    }
 }
 
 void send_queue_free(struct send_queue *q)
