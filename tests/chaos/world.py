@@ -30,10 +30,11 @@ FAKETIME = "/usr/lib/{}/faketime/libfaketimeMT.so.1"
 _CLONE_NEWNET, _PR_SET_PDEATHSIG = 0x40000000, 1
 _libc = ctypes.CDLL(None, use_errno=True)
 
-# Shorter than the defaults in the same proportions, so that a run sees deaths and returns within seconds.
+# The timers are shorter than the defaults, in the same proportions, so that a run sees deaths and returns within seconds.
+# All limits have their defaults.
 SETTINGS: dict[str, Any] = {
     "node.workers": 2, "node.shutdown_timeout": "5s",
-    "mqtt.allow_anonymous": True, "mqtt.max_mqueue_len": 0, "mqtt.max_mqueue_bytes": 0,
+    "mqtt.allow_anonymous": True,
     "listeners.ws.default.enable": False, "dashboard.listeners.http.enable": False,
     "cluster.probe_interval": "250ms", "cluster.probe_timeout": "120ms", "cluster.gossip_interval": "100ms",
     "cluster.ping_interval": "250ms", "cluster.silence": "700ms", "cluster.push_pull_interval": "2s",

@@ -85,8 +85,8 @@ class Installation:
             "cluster.subscribe_barrier_timeout": "5s",      # else a busy node may learn of a subscription after its SUBACK
             "cluster.static.seeds": [f"{node.address}:{world.CLUSTER_PORT}" for node in self.world.nodes],
             "dashboard.listeners.http.bind": f"0.0.0.0:{HTTP_PORT}",
-            "mqtt.max_mqueue_len": 0,       # a full queue may drop acknowledged messages
-            "flapping_detect.max_count": 100_000, "authentication.argon2.memory": "64KB", "authentication.disconnect_on_password_change": True,
+            "flapping_detect.max_count": 100_000,       # steps switch the detection on, and the checks log in again and again
+            "authentication.argon2.memory": "64KB", "authentication.disconnect_on_password_change": True,
             "authentication.password_file": write(folder, "users", PASSWORDS), "authorization.file": write(folder, "acl.conf", self.acl),
             "listeners.tcp.direct.bind": f"0.0.0.0:{DIRECT_PORT}",
             "listeners.wss.spare.bind": "0.0.0.0:8085", **{f"listeners.wss.spare.ssl_options.{key}": path for key, path in self.tls.items()},
