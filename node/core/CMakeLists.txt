@@ -115,6 +115,7 @@ covey_library(NAME node_core SOURCES
   partition/cluster_id.c
   partition/shared_filters.c
   partition/parts.c
+  partition/lead_check.c
   partition/message.c
   partition/stream/evict.c
   partition/stream/outbox.c
@@ -157,7 +158,10 @@ covey_library(NAME node_core SOURCES
   roam/drain.c
   roam/forward.c
   roam/handoff.c
+  roam/inquiry.c
+  roam/notice.c
   roam/old_debts.c
+  roam/peer_query.c
   roam/release.c
   roam/roster.c
   session/acks.c

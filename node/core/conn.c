@@ -55,7 +55,7 @@ const char *conn_end_text(enum conn_end e)
         "It was sent to another node, or has connected there",
         "It was banned",
         "What it was let in with has expired",
-        "Other nodes had lost sight of this one and published the will",
+        "Another node had reported the client as gone, or its session could not go on here",
         "The store could not keep a promise, and its version of MQTT has no code for that",
     };
     return texts[e];

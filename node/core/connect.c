@@ -191,7 +191,11 @@ static struct session *session_get(struct conn *c, const struct connect *k, stru
         will_drop(s);
     if (s && (s->conn || s->awaits_edge))
         s = take_over(s, id);
-    else if (s)
+    if (s && s->is_in_doubt) { /* this is the newest connection, and it has published nothing yet */
+        session_settle(s, CLIENT_IS_GONE);
+        s = session_find(sh, id);
+    }
+    if (s)
         session_report_loss(s);
     const bool is_new = s && s->is_unheard;
     if (is_new)

@@ -34,6 +34,7 @@ enum mail_kind {
     MAIL_CLAIM,       /* arg: struct claim_order, see claim.h */
     MAIL_HELD,        /* arg: struct held: this node holds a client id */
     MAIL_UNHELD,      /* the same: no longer */
+    MAIL_QUERY,       /* arg: struct query_mail */
     MAIL_WILL,        /* arg: struct will_note, see will.h */
     MAIL_RETAINED,    /* arg: struct retained_change, of a shard for the peers, of a peer for a shard; NULL:
                          some are missing here, since a commit had failed */

@@ -5,6 +5,7 @@
 #include "node/core/retain/retained.h"
 #include "node/core/roam/forward.h"
 #include "node/core/roam/handoff.h"
+#include "node/core/roam/notice.h"
 #include "node/core/roam/release.h"
 #include "node/core/shard_i.h"
 #include "node/core/access/bans_change.h"
@@ -21,6 +22,8 @@ struct mailbag *shard_outbox_take(struct shard *sh, uint32_t to)
     if (unlikely(!list_is_empty(&sh->frames)) && !sh->partitions)
         frames_post(sh);
     if (to == MAIL_TO_CLUSTER) {
+        if (unlikely(!list_is_empty(&sh->notices.pending)))
+            notices_step(sh);
         if (unlikely(!list_is_empty(&sh->releases)))
             releases_step(sh);
         forward_flush(sh);
@@ -57,6 +60,7 @@ static void mail_drop(struct mail *m)
     case MAIL_CLAIM:
     case MAIL_HELD:
     case MAIL_UNHELD:
+    case MAIL_QUERY:
     case MAIL_WILL:
     case MAIL_BANS:
     case MAIL_COMMAND:
@@ -139,6 +143,7 @@ static void on_mail(struct shard *sh, uint32_t from, struct mail *m)
     case MAIL_CLAIM:
     case MAIL_HELD:
     case MAIL_UNHELD:
+    case MAIL_QUERY:
     case MAIL_WILL:
     case MAIL_MESH_CALL:
         CHECK(!"mail for the cluster thread");

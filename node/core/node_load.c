@@ -7,6 +7,7 @@
 #include "node/core/retain/delayed.h"
 #include "node/core/retain/retained.h"
 #include "node/core/roam/handoff.h"
+#include "node/core/roam/notice.h"
 #include "node/core/session/session_load.h"
 #include "node/core/shard_i.h"
 
@@ -36,6 +37,7 @@ enum err node_load(struct node *n)
         e = retained_load(n);
     for (uint32_t i = 0; e == OK && n->conf.partitions.count && i < n->conf.shards; i++)
         e = partitions_load(n->shards[i]);
+    e = e == OK ? notices_load(n) : e;
     e = e == OK ? jobs_load(n) : e;
     return e == OK ? handoff_load(n) : e;
 }

@@ -140,7 +140,9 @@ struct told_disconnected {
     struct session *session;
     const struct conn *conn;
     uint64_t connected_ms; /* wall clock: when it connected */
+    bool *is_reported;     /* a feature sets it if it wants `departed` */
 };
+struct told_departed; /* see roam/inquiry.h */
 
 /* In place of `disconnected`, for a connection of which nothing is left: its node has crashed, or its edge
  * has not come back. */
@@ -438,7 +440,7 @@ struct told_end {
     X(watched) X(reader_ended) X(delay_over) X(connect) X(authenticated) X(refused) X(edge_opened) \
     X(connection_lost) X(authorized) X(subscribed) X(unsubscribed) X(session_created) X(session_resumed) \
     X(session_taken_over) X(session_suspended) X(session_reopened) X(tunnel_opened) X(session_ended) \
-    X(command) X(turn) X(tick) X(settings) X(end)
+    X(departed) X(command) X(turn) X(tick) X(settings) X(end)
 /* clang-format on */
 
 enum point {

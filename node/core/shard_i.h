@@ -108,12 +108,11 @@ struct shard {
     uint64_t retained_mail_awaited; /* what retained_mail_seen becomes when the shard's own call arrives */
     struct list conns;              /* all */
     uint32_t conns_n;
-    uint32_t online_n;       /* sessions with a connection or a tunnel */
-    uint32_t clients_n;      /* accepted clients with a socket here, wherever their sessions are */
-    bool reports_losses;     /* a feature needs `connection_lost` after a crash, so connections are stored */
-    uint64_t loss_report_ms; /* wall clock: when the connections from before the start are reported */
-    struct ptrtab proxies;   /* sessions with is_proxy, by client id */
-    struct ptrtab sessions;  /* by client id */
+    uint32_t online_n;      /* sessions with a connection or a tunnel */
+    uint32_t clients_n;     /* accepted clients with a socket here, wherever their sessions are */
+    bool reports_losses;    /* a feature needs `connection_lost` after a crash, so connections are stored */
+    struct ptrtab proxies;  /* sessions with is_proxy, by client id */
+    struct ptrtab sessions; /* by client id */
     struct slotmap session_slots; /* the same, for listings */
     struct slotmap proxy_slots;   /* the proxies, for reviews */
     uint64_t session_next;
@@ -145,6 +144,8 @@ struct shard {
     uint64_t chunks_open;                        /* a bit for each that there is */
     uint64_t uid_next;
     struct claims claims;
+    struct inquiries inquiries;
+    struct notices notices;
     struct vets vets;
     struct login_order login_order;
     struct gate gate;

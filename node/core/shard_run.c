@@ -5,6 +5,8 @@
 #include "node/core/access/tenant.h"
 #include "node/core/history/histories.h"
 #include "node/core/history/serve.h"
+#include "node/core/roam/inquiry.h"
+#include "node/core/roam/notice.h"
 #include "node/core/session/blobs.h"
 #include "node/core/session/payloads.h"
 #include "node/core/access/gate.h"
@@ -72,6 +74,8 @@ struct shard *shard_new(struct node *node, uint32_t number)
     list_init(&sh->paced);
     list_init(&sh->frames);
     claims_init(&sh->claims);
+    inquiries_init(sh);
+    notices_init(sh);
     vets_init(&sh->vets);
     reviews_init(&sh->reviews);
     login_order_init(&sh->login_order);
@@ -137,6 +141,8 @@ void shard_free(struct shard *sh)
         free(sh->encoder.buf[i]);
     forward_fini(sh);
     claims_fini(&sh->claims);
+    inquiries_fini(sh);
+    notices_fini(sh);
     vets_fini(&sh->vets);
     reviews_fini(&sh->reviews);
     login_order_fini(&sh->login_order);
@@ -249,6 +255,8 @@ void shard_tick(struct shard *sh)
     outpool_tick(&sh->outpool);
     TELL(sh, tick, 0);
     login_order_tick(sh);
+    inquiries_tick(sh);
+    notices_tick(sh);
     bans_tick(sh);
     delayed_tick(sh);
     exclusive_tick(sh);

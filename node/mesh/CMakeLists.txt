@@ -25,6 +25,7 @@ covey_library(NAME node_mesh
     retained_sync.c
     routes_sync.c
     shard_frames.c
+    will_queries.c
     wills.c
     wire.c
   DEPS node_core cluster_core proto_rpc)

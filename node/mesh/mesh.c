@@ -190,6 +190,9 @@ static void on_mail(struct mesh *m, uint32_t from, struct mail *mail)
     case MAIL_WILL:
         wills_on_note(m, mail->arg);
         break;
+    case MAIL_QUERY:
+        will_queries_send(m, mail->arg);
+        break;
     case MAIL_RETAINED:
         retained_on_change(m, mail->arg, from, mail->pending);
         break;

@@ -378,6 +378,15 @@ void wills_on_told(struct mesh *m, struct peer *p); /* it has told all that it h
 void wills_on_dead(struct mesh *m, struct peer *p);
 void wills_on_forgotten(struct mesh *m, struct peer *p);
 void wills_step(struct mesh *m);
+/* Sends a frame that has only a client id and a stamp. */
+void wills_send_stamp(struct mesh *m, struct peer *p, enum rpc_will_what what, struct bytes client_id,
+                      uint64_t stamp);
+
+/* ---- will_queries.c ------------------------------------------------------------------------------- */
+struct query_mail;
+void will_queries_send(struct mesh *m, struct query_mail *q); /* takes q */
+void will_queries_on_frame(struct mesh *m, struct peer *p, enum rpc_will_what what, struct bytes client_id,
+                           uint64_t stamp);
 
 /* ---- bans.c --------------------------------------------------------------------------------------- */
 struct ban_mail;

@@ -36,6 +36,11 @@ static void set_absent(struct mesh *m, const struct peer *p, bool is_absent)
         __atomic_and_fetch(&m->view->absent, ~bit, __ATOMIC_RELEASE);
 }
 
+static void member_changed(struct mesh *m)
+{
+    __atomic_add_fetch(&m->view->member_changes, 1, __ATOMIC_RELEASE);
+}
+
 static struct peer *peer_new(struct mesh *m, uint32_t number, const struct node_id *id)
 {
     struct peer *p = m->peers[number] = mem_zalloc(sizeof *p);
@@ -43,6 +48,7 @@ static struct peer *peer_new(struct mesh *m, uint32_t number, const struct node_
     p->number = number;
     p->id = *id;
     m->view->ids[number] = *id;
+    peers_bit_set(&m->view->members, number, true);
     __atomic_store_n(&m->view->sent[number], 0, __ATOMIC_RELAXED);
     __atomic_store_n(&m->view->received[number], 0, __ATOMIC_RELAXED);
     p->is_dead = true; /* until SWIM or a link says otherwise */
@@ -153,6 +159,8 @@ void peer_note(struct mesh *m, struct peer *p)
 void peer_free(struct mesh *m, struct peer *p)
 {
     m->peers[p->number] = NULL;
+    peers_bit_set(&m->view->members, p->number, false);
+    member_changed(m);
     peers_set_formats(m->view, p->number, true, true);
     peers_bit_set(&m->view->seen_before_0_4, p->number, false);
     set_absent(m, p, false);
@@ -241,6 +249,7 @@ void peer_on_dead(struct mesh *m, struct peer *p, const char *why)
     live_update(m);
     ids_on_dead(m, p);
     wills_on_dead(m, p);
+    member_changed(m);
     shard_frames_on_link(m, p, false);
 }
 
@@ -313,6 +322,7 @@ void peer_on_link(struct mesh *m, struct peer *p, struct wire *w, enum link_resu
     peer_note(m, p);
     members_set_reachable(m->members, &p->id, true);
     admin_on_link(m, p);
+    member_changed(m);
     shard_frames_on_link(m, p, how == LINK_RESUMED);
     LOG(m->conf.log, LOG_NOTICE, "cluster link up node=%s version=%u", peer_name(p), p->version);
 }

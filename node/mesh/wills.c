@@ -155,10 +155,11 @@ static bool has_room(struct mesh *m, uint32_t n)
     return false;
 }
 
-static void over_send(struct mesh *m, struct peer *p, const struct kept *k)
+void wills_send_stamp(struct mesh *m, struct peer *p, enum rpc_will_what what, struct bytes client_id,
+                      uint64_t stamp)
 {
-    const struct record_session r = {.client_id = id_of(k), .stamp = k->stamp};
-    struct rpc_will w = {.what = RPC_WILL_OVER, .session = {.n = record_session_size(&r)}};
+    const struct record_session r = {.client_id = client_id, .stamp = stamp};
+    struct rpc_will w = {.what = what, .session = {.n = record_session_size(&r)}};
     uint8_t *record = mem_alloc(w.session.n);
     record_session_put(record, &r);
     w.session.p = record;
@@ -191,7 +192,7 @@ static void keep(struct mesh *m, const struct node_id *holder, const struct reco
     if (node_id_eq(holder, &m->conf.id) || (k && k->stamp > r->stamp))
         return;
     if (k && !k->record_n && k->stamp == r->stamp) { /* its node has not heard of it */
-        over_send(m, p, k);
+        wills_send_stamp(m, p, RPC_WILL_OVER, id_of(k), k->stamp);
         return;
     }
     if (k)
@@ -235,6 +236,13 @@ bool wills_on_frame(struct mesh *m, struct peer *p, struct bytes body)
         will_send(m, p, &(struct rpc_will){.what = RPC_WILL_GONE, .session = w.session});
         mesh_call(m, mesh_home(m, r.client_id), will_is_over, free, will_note_new(w.session));
         break;
+    case RPC_WILL_ASK:
+    case RPC_WILL_REPLACED:
+    case RPC_WILL_NOT_REPLACED:
+    case RPC_WILL_PUBLISHED:
+    case RPC_WILL_NOTED:
+        will_queries_on_frame(m, p, w.what, r.client_id, r.stamp);
+        break;
     case RPC_WILL_WHATS:
         break;
     }
@@ -262,7 +270,7 @@ void wills_on_reset(struct mesh *m, struct peer *p)
             continue;
         wheel_stop(&k->timer);
         if (!k->record_n)
-            over_send(m, p, k);
+            wills_send_stamp(m, p, RPC_WILL_OVER, id_of(k), k->stamp);
     }
 }
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/roam/inquiry.h"
 #include "node/watch/client_events.h"
 #include "node/core/conn.h"
 #include "node/core/clock/own_time.h"
@@ -155,6 +156,15 @@ static void on_connected(struct shard *sh, const struct told_connected *t)
 
 static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
 {
+    if (!is_on(sh, EVENT_DISCONNECTED))
+        return;
+    const struct bytes topic = wanted_topic(t->session, t->conn, "disconnected");
+    *t->is_reported |= topic.n > 0;
+    free((void *)(uintptr_t)topic.p);
+}
+
+static void on_departed(struct shard *sh, const struct told_departed *t)
+{
     struct session *s = t->session;
     const struct conn *c = t->conn;
     struct json j = {0};
@@ -223,6 +233,7 @@ void client_events_attach(struct shard *sh)
 {
     points_on_connected(sh, FEATURE_CLIENT_EVENTS, on_connected);
     points_on_disconnected(sh, FEATURE_CLIENT_EVENTS, on_disconnected);
+    points_on_departed(sh, FEATURE_CLIENT_EVENTS, on_departed);
     points_on_connection_lost(sh, FEATURE_CLIENT_EVENTS, on_connection_lost);
     points_on_subscribed(sh, FEATURE_CLIENT_EVENTS, on_subscribed);
     points_on_unsubscribed(sh, FEATURE_CLIENT_EVENTS, on_unsubscribed);

@@ -144,7 +144,17 @@ struct rpc_hold { /* HOLD and UNHOLD */
 void rpc_hold_put(struct rpc_buf *b, const struct rpc_hold *m);
 bool rpc_hold_read(struct rpc_hold *m, struct bytes body, struct rpc_arena *a);
 
-enum rpc_will_what { RPC_WILL_KEEP, RPC_WILL_GONE, RPC_WILL_OVER, RPC_WILL_WHATS };
+enum rpc_will_what {
+    RPC_WILL_KEEP,
+    RPC_WILL_GONE,
+    RPC_WILL_OVER,
+    RPC_WILL_ASK,
+    RPC_WILL_REPLACED,
+    RPC_WILL_NOT_REPLACED,
+    RPC_WILL_PUBLISHED,
+    RPC_WILL_NOTED,
+    RPC_WILL_WHATS
+};
 struct rpc_will {
     enum rpc_will_what what;
     struct bytes session; /* a record, see proto/record */

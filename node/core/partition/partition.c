@@ -358,6 +358,10 @@ static void batch_end(struct partition *p)
     qos0_waits_on_stored(p);
     announcer_on_stored(p);
     source_pump(&p->source);
+    p->lead_check.stored = p->lead_check.sealed;
+    if (p->lead_check.is_awaited)
+        tunnels_resume(p);
+    p->lead_check.is_awaited = false;
 }
 
 void partition_on_stored(struct shard *sh, const struct leadership *lead)
@@ -409,6 +413,7 @@ static void batch_submit(struct partition *p)
     }
     be64_put(store_batch_reserve(&b, STORE_META, number_key(), 8), p->source.number);
     partition_clock_seal(p, &b);
+    p->lead_check.sealed = shard_link_changes(p->shard);
     p->failure = rows_split(p, &b);
     if (p->failure == OK)
         replicator->submit(replicator->ctx, &p->lead, mem_dup(&b, sizeof b));

@@ -107,6 +107,11 @@ struct partition {
         uint64_t owner;         /* whose copies are being taken over; 0: nobody's */
         uint64_t next_check_ms; /* the next look for copies of lost owners */
     } takeover;                 /* see mirror/takeover.h */
+    struct {
+        uint32_t sealed,
+            stored; /* shard_link_changes() at the submit of the last batch, and of the last stored one */
+        bool is_awaited;
+    } lead_check;     /* see lead_check.h */
     enum err failure; /* not OK: the rows could not be read; it says nothing more, and closes with the turn */
     bool has_room, is_full; /* see enum partition_room */
     bool is_room_awaited;   /* a tunnel has a message that waits for room */

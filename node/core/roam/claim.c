@@ -98,12 +98,8 @@ void claim_each(struct shard *sh, struct claim_walk *w, uint32_t max,
             w->is_over = true;
             return;
         }
-        if (!s->partition && (s->conn || s->reports_loss))
+        if (!s->partition && (s->conn || s->is_in_doubt))
             fn(ctx, s);
-        if (session_has_unreported_loss(s)) { /* the arbiter objects if it knows a newer connection */
-            sh->loss_report_ms = sh->wall_ms + SESSION_MEET_MS;
-            session_timer_start(s);
-        }
         will_tell(s);
     }
 }

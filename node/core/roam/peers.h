@@ -25,11 +25,13 @@ struct peers {
     uint8_t slot_peer[PEER_SLOTS]; /* the number of the peer that a slot belongs to */
     uint64_t live;                 /* peers that are not dead */
     struct node_id ids[PEERS_MAX]; /* by number; set before the peer lives, for good */
-    uint64_t congested;    /* peers whose link has half of its ring in use: no more QoS 1 and 2 is read */
-    uint64_t full;         /* all of it: QoS 0 is dropped */
-    uint64_t routes_acked; /* every reachable peer knows our route changes up to this number */
-    uint32_t count;        /* peers that live */
-    uint32_t link_changes; /* links that have ended or begun: clients may have been elsewhere unheard */
+    uint64_t congested;      /* peers whose link has half of its ring in use: no more QoS 1 and 2 is read */
+    uint64_t full;           /* all of it: QoS 0 is dropped */
+    uint64_t routes_acked;   /* every reachable peer knows our route changes up to this number */
+    uint32_t count;          /* peers that live */
+    uint32_t link_changes;   /* links that have ended or begun: clients may have been elsewhere unheard */
+    uint32_t member_changes; /* grows after a peer was linked, has died or was forgotten */
+    uint64_t members;        /* all peers, living or dead */
     uint32_t missed; /* peers of which nothing has been heard since our start, and that may be starting too */
     uint64_t old; /* members that were not last seen with 0.3.0 or later, and so cannot read store format 2 */
     uint64_t maybe_before_0_4;      /* members that run 0.3.0 or older, or have not said what they run */
@@ -116,6 +118,10 @@ static inline bool peers_need_0_4(const struct peers *p)
 {
     return (peers_get(&p->shards_with_histories) && !peers_get(&p->maybe_before_0_4)) ||
            (peers_get(&p->uses_attrs) && !peers_get(&p->seen_before_0_4));
+}
+static inline uint64_t peers_members(const struct peers *p)
+{
+    return peers_get(&p->members);
 }
 static inline bool peers_any(const struct peers *p)
 {

@@ -6,6 +6,7 @@
 #include "node/core/conn_i.h"
 #include "node/core/partition/stream/sender.h"
 #include "node/core/roam/claim_tell.h"
+#include "node/core/roam/notice.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
 #include "node/core/session/will.h"
@@ -27,14 +28,13 @@ static void wait_for_streams(struct shard *sh, void *arg)
     list_push(&sh->releases, &r->link);
 }
 
-static bool is_through(const struct shard *sh, const struct release *r)
+static bool is_through(struct shard *sh, const struct release *r)
 {
     if (!sh->partitions || sh->now_ms >= r->since_ms + WILL_WAIT_MS)
         return true;
-    for (uint32_t i = 0; i < PARTITIONS_MAX; i++)
-        if (source_has_older(&sh->partitions->local, i, r->since_ms))
-            return false;
-    return true;
+    const struct session *s = session_find(sh, release_id(r));
+    return !(s && s->is_in_doubt) && !notice_is_pending(sh, release_id(r)) &&
+           source_has_delivered(&sh->partitions->local, r->since_ms);
 }
 
 void releases_step(struct shard *sh)
@@ -109,6 +109,30 @@ static struct session *disconnect(struct session *s, struct release *r)
     return session_find(sh, release_id(r));
 }
 
+/* Whether the CONNECT of this claim still waits. Otherwise the client may have published at its new node. */
+static bool claimant_waits(const struct shard *sh, const struct release *r)
+{
+    const uint64_t now_ms = sh->wall_ms + (uint64_t)hlc_lead_ms(&sh->node->hlc);
+    return r->token && now_ms < hlc_ms(r->stamp) + WILL_WAIT_MS;
+}
+
+/* Ends the connection. Returns s, or NULL if the session has ended, or is left to an inquiry. */
+static struct session *connection_release(struct session *s, struct release *r)
+{
+    struct shard *sh = s->shard;
+    const bool is_late = !claimant_waits(sh, r);
+    if (is_late) /* this claim was missed, as over a broken link */
+        s->link_changes = shard_link_changes(sh) - 1;
+    if (s->conn)
+        s = disconnect(s, r);
+    if (!s || (!s->is_in_doubt && !session_has_end_to_report(s)))
+        return s;
+    if (is_late)
+        return r->clean_start && session_is_persistent(s) ? s : NULL;
+    session_settle(s, CLIENT_IS_GONE);
+    return session_find(sh, release_id(r));
+}
+
 static void release_now(struct shard *sh, void *release)
 {
     struct release *r = release;
@@ -131,14 +155,9 @@ static void release_now(struct shard *sh, void *release)
         answer(sh, r);
         return;
     }
-    if (s && session_has_unreported_loss(s)) { /* it was announced only to hear of this claim */
-        session_forget_loss(s);
-        answer(sh, r);
-        return;
-    }
     const bool had_will = s && s->will;
-    if (s && s->conn)
-        s = disconnect(s, r);
+    if (s)
+        s = connection_release(s, r);
     if (s && (r->clean_start || !session_is_persistent(s))) {
         const bool is_recorded = s->is_recorded;
         COUNT(sh, SESSION_DISCARDED);
@@ -151,7 +170,7 @@ static void release_now(struct shard *sh, void *release)
         will_drop(s);
         persist_session(s);
     }
-    if (had_will || is_repeated(sh, r))
+    if (had_will || notice_is_pending(sh, release_id(r)) || is_repeated(sh, r))
         wait_for_streams(sh, r);
     else
         answer(sh, r);

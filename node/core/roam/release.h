@@ -6,7 +6,8 @@
  * local connection. A persistent local session stays for the importer, unless the client wants a clean start.
  *
  * The claimant is answered when the client's will has reached the partitions, so that nothing which the
- * client publishes at its new node overtakes it [MQTT-4.6.0-5].
+ * client publishes at its new node overtakes it [MQTT-4.6.0-5]. If the claimant may have stopped waiting, an
+ * inquiry decides about the will (inquiry.h).
  *
  * A claim of somebody else than the session's owner is denied. The arbiter has given the id to the claimant
  * by then, so this node takes it back with a newer stamp. Until the arbiter hears of that it may order a

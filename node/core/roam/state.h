@@ -3,10 +3,11 @@
 #define COVEY_CORE_ROAM_STATE_H
 
 /* What a shard keeps of this folder, and the node of the others (struct roster_entry). What each is for
- * stands in claim.h, handoff.h and roster.h. */
+ * stands in claim.h, handoff.h, inquiry.h, notice.h, peer_query.h and roster.h. */
 
 #include "cluster/core/member.h"
 #include "node/core/roam/peers.h"
+#include "node/kit/ptrtab.h"
 #include "proto/base/list.h"
 
 struct handoff;
@@ -19,6 +20,25 @@ struct claims {
 struct handoffs {
     struct handoff *v;
     uint32_t n, cap;
+};
+
+struct peer_queries {
+    struct ptrtab by_id;
+    struct list unsent, sent; /* since the last change of a member or a link */
+    uint32_t member_changes;
+    uint8_t what; /* enum rpc_will_what */
+};
+
+struct inquiries {
+    struct peer_queries queries;
+    struct list by_age;
+};
+
+struct notices {
+    struct peer_queries queries;
+    struct list pending; /* whose reports are not delivered yet, oldest first */
+    uint64_t bytes;
+    bool was_full; /* and that was logged */
 };
 
 struct roster_entry {

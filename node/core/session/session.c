@@ -205,13 +205,14 @@ uint64_t session_will_ms(const struct session *s)
     return s->since_ms + (uint64_t)s->will->delay_s * 1000;
 }
 
-/* A will that a node finds at its start waits until the other nodes have been met, who have subscribers of
- * it. */
+/* A will or a lost connection that a node finds at its start waits until the other nodes have been met, who
+ * have subscribers of it. */
 static uint64_t timer_ms(const struct session *s, uint64_t due_ms)
 {
     const struct node_conf *conf = &s->shard->node->conf;
-    uint64_t met_ms =
-        s->will && conf->is_clustered && !s->partition ? conf->boot_wall_ms + SESSION_MEET_MS : 0;
+    uint64_t met_ms = (s->will || s->reports_loss) && conf->is_clustered && !s->partition
+                          ? conf->boot_wall_ms + SESSION_MEET_MS
+                          : 0;
     return due_ms > met_ms ? due_ms : met_ms;
 }
 
@@ -249,7 +250,7 @@ void session_timer_start(struct session *s)
             wheel_set(&sh->session_wheel, &s->timer, sh->now_ms + (uint64_t)rel_s * 1000);
         return;
     }
-    wall = s->reports_loss ? sh->loss_report_ms : session_end_ms(s);
+    wall = s->reports_loss ? 0 : session_end_ms(s);
     if (s->will && session_will_ms(s) < wall)
         wall = session_will_ms(s);
     wall = timer_ms(s, wall);

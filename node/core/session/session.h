@@ -21,8 +21,7 @@ struct mount;
 struct session_usage;
 struct shard;
 
-/* How long a node of a cluster waits for the others: after its start, and after it has told them its clients.
- */
+/* How long a node of a cluster waits for the others after its start. */
 enum { SESSION_MEET_MS = 3000 };
 
 struct will {
@@ -88,8 +87,10 @@ struct session {
     uint8_t reports_loss : 1;     /* its record says that it is connected, see session_report_loss() */
     uint8_t is_fresh : 1;         /* of a replicated one: its last connection has made it */
     uint8_t was_contested : 1; /* of a local one: it has kept its id from another user, see roam/release.h */
-    uint8_t is_proxy : 1;      /* it stands in for a replicated one at its client's node, see
-                                  partition/tunnel/edge.h */
+    uint8_t is_in_doubt : 1;   /* its client may be at another node, see roam/inquiry.h */
+    uint8_t was_reported_gone : 1; /* its connection was closed for that reason, see roam/notice.h */
+    uint8_t is_proxy : 1;          /* it stands in for a replicated one at its client's node, see
+                                      partition/tunnel/edge.h */
     char id[];
 };
 
@@ -102,6 +103,12 @@ static inline bool session_is_hidden(const struct session *s)
 static inline bool session_has_unreported_loss(const struct session *s)
 {
     return s->reports_loss && !s->conn;
+}
+
+/* Whether a will or a disconnect event may still come for its last connection. */
+static inline bool session_has_end_to_report(const struct session *s)
+{
+    return s->conn || s->awaits_edge || s->will || s->reports_loss;
 }
 
 static inline struct bytes session_id(const struct session *s)
@@ -205,10 +212,12 @@ void session_link(struct session *s, struct conn *c);
 void session_suspend(struct session *s);
 void session_give_up_edge(struct session *s);
 /* A local session that is offline and has `reports_loss` was connected when the node crashed. Emits
- * `connection_lost` for such a session, and does nothing for any other. */
+ * `connection_lost` for such a session. For a session in doubt it ends the wait, and emits `departed`. */
 void session_report_loss(struct session *s);
-/* Leaves that event out, because the client has connected to another node since. */
-void session_forget_loss(struct session *s);
+/* Goes on with an offline session whose client may have been elsewhere. If the client is back, the will and
+ * the event of the old connection are dropped. The session may end. */
+enum client_fate { CLIENT_IS_GONE, CLIENT_IS_BACK };
+void session_settle(struct session *s, enum client_fate fate);
 /* The timer fired: a will whose delay is over, or the session's end. */
 void session_on_timer(struct session *s);
 /* Of a session with a will that is offline: when the will's delay is over (wall clock). */

@@ -7,10 +7,13 @@
 #include "node/core/deliver.h"
 #include "node/core/history/life.h"
 #include "node/core/partition/broadcast.h"
+#include "node/core/partition/lead_check.h"
 #include "node/core/partition/state.h"
 #include "node/core/queue/id_wait.h"
 #include "node/core/queue/long_queue.h"
 #include "node/core/roam/claim_tell.h"
+#include "node/core/roam/inquiry.h"
+#include "node/core/roam/notice.h"
 #include "node/core/session/bridge_queue.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
@@ -23,8 +26,6 @@
 #include <stdlib.h>
 
 /* A session's life: connections come and go, its time passes, and it ends. */
-
-enum { ALONE_MS = 15000 /* a node that meets no other one reports its lost connections after this time */ };
 
 static void ring_drop_pendings(struct ring *r)
 {
@@ -108,12 +109,13 @@ static uint32_t session_clear(struct session *s)
     if (s->is_will_recorded)
         persist_will_end(s);
     persist_forget(s);
-    if (!s->partition)
+    CHECK(!s->is_in_doubt);
+    if (!s->partition && !notice_is_pending(s->shard, session_id(s)))
         claim_tell_unheld(s);
     return s->is_backlog ? jobs : s->is_history ? s->q->queued : lost;
 }
 
-void session_forget_loss(struct session *s)
+static void session_forget_loss(struct session *s)
 {
     s->reports_loss = 0;
     if (session_is_persistent(s))
@@ -121,10 +123,31 @@ void session_forget_loss(struct session *s)
     session_timer_start(s);
 }
 
+static void departure_report(const struct told_disconnected *t)
+{
+    if (!t || !*t->is_reported)
+        return;
+    notice_begin(t->session);
+    TELL(t->session->shard, departed, .session = t->session, .conn = t->conn,
+         .connected_ms = t->connected_ms);
+}
+
+/* Returns the reason for the end of the connection that an inquiry is about, or NULL. */
+static const char *reason_in_doubt(const struct session *s)
+{
+    const struct told_disconnected *t = s->is_in_doubt ? inquiry_subject(s) : NULL;
+    return t ? conn_end_word((enum conn_end)t->conn->end) : NULL;
+}
+
 void session_report_loss(struct session *s)
 {
+    if (s->is_in_doubt) {
+        departure_report(inquiry_subject(s));
+        inquiry_end(s);
+    }
     if (!session_has_unreported_loss(s))
         return;
+    notice_begin(s);
     TELL(s->shard, connection_lost, .session = s);
     session_forget_loss(s);
 }
@@ -144,7 +167,8 @@ static void session_end_for(struct session *s, const char *reason)
 
 void session_end(struct session *s)
 {
-    session_end_for(s, session_is_over(s) ? "expired" : "discarded");
+    const char *reason = s->expiry_s ? NULL : reason_in_doubt(s);
+    session_end_for(s, reason ? reason : session_is_over(s) ? "expired" : "discarded");
 }
 
 void session_end_imported(struct session *s)
@@ -216,6 +240,7 @@ void session_link(struct session *s, struct conn *c)
 void session_attach(struct session *s, struct conn *c)
 {
     s->since_ms = s->shard->wall_ms;
+    s->was_reported_gone = 0;
     s->shard->counters.v[C_CLIENT_CONNECTED] += !c->is_delegated;
     session_link(s, c);
     if (s->q) {
@@ -261,15 +286,36 @@ static void session_go_offline(struct session *s, const char *reason)
     session_timer_start(s);
 }
 
+/* Does what need not wait for the answer. The store learns at once of a DISCONNECT that has dropped the will.
+ */
+static void session_await_inquiry(struct session *s, const struct told_disconnected *t)
+{
+    inquiry_begin(s, t);
+    if (!s->expiry_s)
+        wave_subs_end(s);
+    if (s->is_recorded)
+        persist_session(s);
+    else if (s->is_will_recorded && !s->will)
+        persist_will_end(s);
+}
+
 void session_detach(struct session *s, const struct conn *c)
 {
-    uint64_t connected_ms = s->since_ms;
+    bool is_reported = false;
+    const struct told_disconnected t = {s, c, s->since_ms, &is_reported};
     s->since_ms = s->shard->wall_ms;
     s->reports_loss = 0;
     session_unlink(s);
-    TELL(s->shard, disconnected, .session = s, .conn = c, .connected_ms = connected_ms);
+    if (POINT_IS_ON(s->shard, disconnected))
+        points_tell_disconnected(s->shard, &t);
+    const bool waits = (s->will || is_reported) && c->end != CONN_END_SHUTDOWN && inquiry_is_needed(s);
+    if (!waits)
+        departure_report(&t);
     reviews_on_detach(s, c);
-    session_go_offline(s, conn_end_word((enum conn_end)c->end));
+    if (waits)
+        session_await_inquiry(s, &t);
+    else
+        session_go_offline(s, conn_end_word((enum conn_end)c->end));
 }
 
 void session_give_up_edge(struct session *s)
@@ -295,13 +341,36 @@ static void await_rel_expire(struct session *s)
     session_timer_start(s);
 }
 
-/* In a cluster the client may be connected to another node by now. claim_each() sets the time anew when this
- * node has asked the others. */
-static bool loss_is_due(struct shard *sh)
+/* Does what is due for an offline session. */
+static void session_run_due(struct session *s)
 {
-    if (sh->node->conf.is_clustered && !sh->loss_report_ms)
-        sh->loss_report_ms = sh->wall_ms + ALONE_MS;
-    return sh->wall_ms >= sh->loss_report_ms;
+    session_report_loss(s);
+    if (session_end_is_due(s)) {
+        session_end(s);
+        return;
+    }
+    if (session_will_is_due(s)) {
+        will_publish(s);
+        persist_session(s);
+    }
+    session_timer_start(s);
+}
+
+void session_settle(struct session *s, enum client_fate fate)
+{
+    const char *reason = reason_in_doubt(s);
+    if (fate == CLIENT_IS_BACK) {
+        if (s->is_in_doubt)
+            inquiry_end(s);
+        will_drop(s);
+        session_forget_loss(s);
+    }
+    if (!reason) {
+        session_run_due(s);
+        return;
+    }
+    session_report_loss(s);
+    session_go_offline(s, reason);
 }
 
 void session_on_timer(struct session *s)
@@ -319,19 +388,14 @@ void session_on_timer(struct session *s)
         wheel_set(&s->shard->session_wheel, &s->timer, session_partition(s)->reopened_ms + REOPEN_PAUSE_MS);
         return;
     }
-    if (s->awaits_edge) {
+    if (s->is_in_doubt)
+        return;
+    if (s->partition && session_has_end_to_report(s) && !partition_lead_check(session_partition(s)))
+        wheel_set(&s->shard->session_wheel, &s->timer, s->shard->now_ms + WHEEL_TICK_MS);
+    else if (s->awaits_edge)
         session_give_up_edge(s);
-        return;
-    }
-    if (s->reports_loss && loss_is_due(s->shard))
-        session_report_loss(s);
-    if (session_end_is_due(s)) {
-        session_end(s);
-        return;
-    }
-    if (session_will_is_due(s)) {
-        will_publish(s);
-        persist_session(s);
-    }
-    session_timer_start(s);
+    else if (session_has_end_to_report(s) && inquiry_is_needed(s))
+        inquiry_begin(s, NULL);
+    else
+        session_run_due(s);
 }

@@ -7,6 +7,8 @@
 #include "node/core/conn.h"
 #include "node/core/publication.h"
 #include "node/core/publication_route.h"
+#include "node/core/roam/inquiry.h"
+#include "node/core/roam/notice.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session_record.h"
 #include "node/core/partition/state.h"
@@ -89,13 +91,14 @@ void will_route(struct session *s, const struct message_in *m, uint64_t origin)
     const struct match *match = subs_match(&sh->subs, p.m.topic, &verdict);
     CHECK(match != NULL); /* checked at CONNECT, or after a change */
     COUNT(sh, WILL_PUBLISHED);
+    notice_begin(s);
     publication_route(sh, &p, match); /* [MQTT-3.1.2-15] */
     publication_fini(sh, &p);
 }
 
 bool wills_are_held(const struct shard *sh)
 {
-    return sh->gate.asks.wills_held != 0;
+    return sh->gate.asks.wills_held != 0 || !list_is_empty(&sh->inquiries.by_age);
 }
 
 bool wills_are_unsent(const struct shard *sh)
@@ -141,7 +144,7 @@ void will_publish_for(struct shard *sh, void *arg)
         const struct session *here = session_find(sh, r.client_id);
         struct session *s = session_new_apart(sh, r.client_id);
         session_restore(s, &r);
-        if (!here || here->stamp < r.stamp) {
+        if ((!here || here->stamp < r.stamp) && !connection_is_replaced(sh, r.client_id, r.stamp)) {
             TELL(sh, connection_lost, .session = s);
             will_publish(s);
         }
@@ -157,17 +160,14 @@ void will_is_over(struct shard *sh, void *arg)
     struct record_session r;
     if (note_read(sh, &r, note)) {
         struct session *s = session_find(sh, r.client_id);
-        if (s && s->will && s->stamp <= r.stamp) {
+        /* A connection that has just ended may have published after the other node's report. */
+        if (s && s->will && s->stamp <= r.stamp && !(s->is_in_doubt && inquiry_subject(s))) {
             s->will->is_told = false; /* who says so knows it */
             will_drop(s);
-            if (session_has_unreported_loss(s)) /* the other node has reported it with the will */
-                session_forget_loss(s);
             if (s->conn)
-                conn_close(s->conn, RC_IMPLEMENTATION_SPECIFIC,
-                           "Other nodes have lost sight of this one and published the Will",
-                           CONN_END_CUT_OFF);
-            else if (s->is_recorded)
-                persist_session(s);
+                notice_disconnect(s);
+            else
+                session_settle(s, CLIENT_IS_BACK);
         }
         record_session_fini(&r);
     }

@@ -16,7 +16,7 @@ void will_publish(struct session *s);
 void will_drop(struct session *s);
 /* Routes a will that has passed all checks. origin: the number of the session that it came from. */
 void will_route(struct session *s, const struct message_in *m, uint64_t origin);
-/* True while a feature holds a will of this shard: a stopping worker waits for it. */
+/* True while a feature or an inquiry holds a will of this shard: a stopping worker waits for it. */
 bool wills_are_held(const struct shard *sh);
 /* True while a message of a local session, such as a will, has not reached its partitions. After a stop it
  * would come only with the next start, behind what its client has published since. */

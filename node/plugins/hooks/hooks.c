@@ -2,6 +2,7 @@
 #include "node/plugins/hooks/hooks.h"
 
 #include "node/core/deliver.h"
+#include "node/core/roam/inquiry.h"
 #include "node/plugins/hooks/plugins_i.h"
 #include "proto/mqtt/msg.h"
 
@@ -66,6 +67,12 @@ static void on_connected(struct shard *sh, const struct told_connected *t)
 }
 
 static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
+{
+    (void)sh;
+    *t->is_reported = true;
+}
+
+static void on_departed(struct shard *sh, const struct told_departed *t)
 {
     struct plugin_client c = plugin_client_of(t->conn);
     c.id = session_id(t->session);
@@ -192,6 +199,7 @@ void plugin_hooks_set(struct shard *sh, uint32_t hooks)
     LISTEN(connected, on_connected,
            BIT(CONNECTED) | BIT(CONNACK) | BIT(SESSION_CREATED) | BIT(SESSION_RESUMED));
     LISTEN(disconnected, on_disconnected, BIT(DISCONNECTED));
+    LISTEN(departed, on_departed, BIT(DISCONNECTED));
     LISTEN(connection_lost, on_connection_lost, BIT(DISCONNECTED));
     LISTEN(session_taken_over, on_taken_over, BIT(SESSION_TAKENOVER));
     LISTEN(session_ended, on_ended, BIT(SESSION_TERMINATED) | BIT(SESSION_DISCARDED));

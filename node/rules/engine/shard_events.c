@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/conn.h"
+#include "node/core/roam/inquiry.h"
 #include "node/rules/engine/shard_rules_i.h"
 
 #include "node/core/deliver.h"
@@ -121,6 +122,12 @@ static void on_refused(struct shard *sh, const struct told_refused *t)
 }
 
 static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
+{
+    (void)sh;
+    *t->is_reported = true;
+}
+
+static void on_departed(struct shard *sh, const struct told_departed *t)
 {
     struct event_fields f = session_event_begin(sh, ON_CLIENT_DISCONNECTED, t->session);
     struct event_client who = rules_client(t->session, t->conn);
@@ -296,6 +303,7 @@ void rules_listen(struct shard *sh, uint32_t events)
     LISTEN(connected, on_connected, BIT(CLIENT_CONNECTED) | BIT(CLIENT_CONNACK));
     LISTEN(refused, on_refused, BIT(CLIENT_CONNACK));
     LISTEN(disconnected, on_disconnected, BIT(CLIENT_DISCONNECTED));
+    LISTEN(departed, on_departed, BIT(CLIENT_DISCONNECTED));
     LISTEN(connection_lost, on_connection_lost, BIT(CLIENT_DISCONNECTED));
     sh->reports_losses = events & BIT(CLIENT_DISCONNECTED);
     LISTEN(session_ended, on_session_ended, BIT(SESSION_TERMINATED));

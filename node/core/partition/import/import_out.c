@@ -170,6 +170,10 @@ static void import_step(struct shard *sh, struct import *im, uint32_t peer)
         import_end(sh, im);
         return;
     }
+    if (s->is_in_doubt) { /* its will does not move with it */
+        import_move(im, &set->paused);
+        return;
+    }
     if (im->stamp != s->stamp) { /* its client has used it again */
         im->stamp = s->stamp;
         im->stored.has_subscriptions = im->is_flushed = false;

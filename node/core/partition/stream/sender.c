@@ -99,6 +99,14 @@ bool source_has_older(const struct source *s, uint32_t destination, uint64_t tim
     return s->send_queues[destination] && send_queue_has_older(s->send_queues[destination], time_ms);
 }
 
+bool source_has_delivered(const struct source *s, uint64_t time_ms)
+{
+    for (uint32_t i = 0; i < PARTITIONS_MAX; i++)
+        if (source_has_older(s, i, time_ms))
+            return false;
+    return true;
+}
+
 void source_fini(struct source *s)
 {
     for (uint32_t i = 0; i < DESTINATIONS; i++)

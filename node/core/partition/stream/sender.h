@@ -45,6 +45,8 @@ void source_fini(struct source *s);
 
 /* Whether a message from this time or before is unanswered. */
 bool source_has_older(const struct source *s, uint32_t destination, uint64_t time_ms);
+/* Whether the partitions have answered all messages from this time or before. */
+bool source_has_delivered(const struct source *s, uint64_t time_ms);
 
 /* Moves all that a partition has not sent into its outbox, also QoS 0, and ends the waits of its publishers.
  */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/partition/tunnel/ask.h"
 
+#include "node/core/partition/lead_check.h"
 #include "node/core/partition/tunnel/state.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -25,6 +26,8 @@ static bool ask_waits(struct partition *p, struct ask *a, const struct session *
     struct tunnel *t = s && s->conn ? tunnel_of(s->conn) : NULL;
     if (p->shard->now_ms >= a->until_ms)
         return false;
+    if (s && session_has_end_to_report(s) && !partition_lead_check(p))
+        return true;
     if (!t)
         return s && s->awaits_edge && p->handover.stage == HANDOVER_OPENING;
     if (a->synced == t->end.id)

@@ -10,6 +10,7 @@
 #include "node/core/deliver.h"
 #include "node/core/envelope.h"
 #include "node/core/pace.h"
+#include "node/core/partition/lead_check.h"
 #include "node/core/partition/slices.h"
 #include "node/core/partition/tunnel/hello.h"
 #include "node/core/partition/stream/sender.h"
@@ -94,7 +95,7 @@ bool tunnels_drop_broken(struct partition *p, int32_t *work)
 static bool tunnel_is_busy(const struct tunnel *t)
 {
     const struct conn *c = &t->conn;
-    return t->is_closing || !list_is_empty(&t->input) || (c->ackq && c->ackq->n) ||
+    return t->is_closing || t->conn_end || !list_is_empty(&t->input) || (c->ackq && c->ackq->n) ||
            (!outbuf_is_empty(&c->out) && !c->write_blocked);
 }
 
@@ -235,8 +236,9 @@ static bool packet_feed(struct tunnel *t, const struct message_judged *judged)
     uint8_t *packet = (uint8_t *)(uintptr_t)m->packet.p; /* the shard owns the frame */
     const uint32_t n = m->packet.n;
     if (waits_for_suback(c, packet[0] >> 4) ||
-        (packet[0] >> 4 == PACKET_PUBLISH &&
-         (c->shard->partitions->holds_tunnels || partition_holds_messages(t->partition))))
+        (packet[0] >> 4 == PACKET_PUBLISH
+             ? c->shard->partitions->holds_tunnels || partition_holds_messages(t->partition)
+             : packet[0] >> 4 == PACKET_DISCONNECT && !partition_lead_check(t->partition)))
         return false;
     if (lacks_room(t, packet[0])) { /* it is not acknowledged, so the end and its will need not wait for it */
         t->partition->is_room_awaited = true;
@@ -268,7 +270,7 @@ static void input_feed(struct tunnel *t)
         list_del(&in->link);
         free(in);
     }
-    if (t->conn_end && !t->conn.read_paused)
+    if (t->conn_end && !t->conn.read_paused && partition_lead_check(t->partition))
         conn_on_lost(&t->conn, (enum conn_end)t->conn_end);
 }
 
@@ -312,6 +314,7 @@ static void end_take(struct tunnel *t, const struct message_end *m)
         members_excuse(&t->conn, LEAVE_BY_BROKER);
     t->conn_end = conn_end && conn_end < CONN_ENDS ? conn_end : CONN_END_LOST;
     input_feed(t);
+    tunnel_busy_update(t);
 }
 
 static void injected_take(struct conn *c, const struct message_injected *m)

@@ -6,6 +6,7 @@
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
 #include "node/core/mount.h"
+#include "node/core/partition/lead_check.h"
 #include "node/core/partition/slices.h"
 #include "node/core/partition/tunnel/hello.h"
 #include "node/core/partition/tunnel/tunnel.h"
@@ -173,6 +174,7 @@ void tunnel_on_open(struct shard *sh, const struct shard_message *m)
     struct session *s = session_find_in(sh, p, hello.client_id);
     /* A request that is late must not end a newer connection. */
     bool is_late = !is_reopen && m->open.last_connection != (s ? s->connection : 0);
+    is_late |= !is_reopen && s && session_has_end_to_report(s) && !partition_lead_check(p);
     struct tunnel *t = partition_has_id(p, hello.client_id) && !is_late ? tunnel_new(p, &hello, m) : NULL;
     if (!t)
         REPLY(sh, m, leader_reset, .is_unused = true);

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_ROAM_NOTICE_H
+#define COVEY_CORE_ROAM_NOTICE_H
+
+/* A node that has reported the end of a local session's connection, by a will or an event, tells all members
+ * when that report was delivered. A member closes the client's connection if that began earlier: the report
+ * may have followed the client's "online", and only the client can correct it (docs/internals/wills.md).
+ *
+ * A notice is stored with the will's deletion, and kept until each member has confirmed it.
+ *
+ *     STORE_META  key    "notice/" | be64 a stamp of this node
+ *                 value  u8 1 if the report is delivered | be64 the stamp of that time | client id */
+
+#include "proto/base/bytes.h"
+#include "proto/base/err.h"
+
+struct node;
+struct session;
+struct shard;
+
+void notices_init(struct shard *sh);
+void notices_fini(struct shard *sh);
+/* Needs the loaded outboxes. */
+MUST_USE enum err notices_load(struct node *n);
+void notices_tick(struct shard *sh);
+/* At the end of a turn: sends the notices whose reports are delivered. */
+void notices_step(struct shard *sh);
+
+/* To be called just before the report. Does nothing for a replicated session, or without other members. */
+void notice_begin(const struct session *s);
+/* Whether a report about this client is on its way. The node keeps the client id meanwhile, so that the next
+ * CONNECT waits. */
+bool notice_is_pending(const struct shard *sh, struct bytes client_id);
+/* Closes the connection of a client that has been reported as gone. */
+void notice_disconnect(struct session *s);
+
+/* By MAIL_CALL; both take a struct query_mail. */
+void notice_on_arrival(struct shard *sh, void *mail);
+void notice_on_answer(struct shard *sh, void *mail);
+
+#endif
