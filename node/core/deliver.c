@@ -407,7 +407,10 @@ static void deliver_remote(struct shard *sh, struct publication *p, uint64_t sha
         uint32_t to = (uint32_t)__builtin_ctzll(shards);
         struct mail mail = {.kind = MAIL_PUBLISH, .msg = msg_ref(m)};
         mail.pending = publication_is_will(p) ? handoff_note(sh, m, to) : publication_wait(p);
-        mail_push(sh, to, &mail);
+        if (unlikely(sh->handoffs.behind | sh->handoffs_sealed.behind))
+            handoffs_mail(sh, p, to, &mail);
+        else
+            mail_push(sh, to, &mail);
         p->receivers++;
     }
 }

@@ -53,6 +53,29 @@ static uint8_t *record_begin(struct shard *sh, struct handoff *h, uint32_t size)
     return be32_put(at, h->to);
 }
 
+static uint64_t publisher_bit(const struct session *s)
+{
+    return s ? 1ull << s->hash % 64 : 0;
+}
+
+void handoffs_hold_mail(const struct session *s)
+{
+    struct shard *sh = s->shard;
+    sh->handoffs.behind |= sh->handoffs.publishers & publisher_bit(s);
+    sh->handoffs_sealed.behind |= sh->handoffs_sealed.publishers & publisher_bit(s);
+}
+
+void handoffs_mail(struct shard *sh, const struct publication *p, uint32_t to, const struct mail *m)
+{
+    const uint64_t bit = publisher_bit(publication_session(p));
+    struct handoffs *last = sh->handoffs.behind & bit ? &sh->handoffs : &sh->handoffs_sealed;
+    if (last->behind & bit)
+        handoffs_add(last,
+                     &(struct handoff){.msg = m->msg, .pending = m->pending, .to = to, .is_mail = true});
+    else
+        mail_push(sh, to, m);
+}
+
 void handoff_give(struct shard *sh, struct publication *p, uint64_t shards)
 {
     struct msg *m = publication_msg(sh, p);
@@ -66,6 +89,7 @@ void handoff_give(struct shard *sh, struct publication *p, uint64_t shards)
         handoffs_add(&sh->handoffs, &h);
         p->receivers++;
     }
+    sh->handoffs.publishers |= publisher_bit(publication_session(p));
     persist_hurry(sh);
 }
 
@@ -81,9 +105,11 @@ void handoffs_on_stored(struct shard *sh, bool stored)
 {
     struct handoffs *h = &sh->handoffs_sealed;
     for (uint32_t i = 0; i < h->n; i++) {
-        struct mail m = {
-            .kind = MAIL_HANDOFF, .msg = h->v[i].msg, .pending = h->v[i].pending, .u.code = h->v[i].number};
-        if (stored) {
+        struct mail m = {.kind = h->v[i].is_mail ? MAIL_PUBLISH : MAIL_HANDOFF,
+                         .msg = h->v[i].msg,
+                         .pending = h->v[i].pending,
+                         .u.code = h->v[i].number};
+        if (stored || h->v[i].is_mail) {
             mail_push(sh, h->v[i].to, &m);
             continue;
         }
@@ -91,6 +117,7 @@ void handoffs_on_stored(struct shard *sh, bool stored)
         pending_release(sh, m.pending, RC_SUCCESS); /* the commit tells the failure */
     }
     h->n = 0;
+    h->publishers = h->behind = 0;
 }
 
 void handoff_forget(struct shard *sh, uint64_t number)

@@ -24,6 +24,7 @@
 #include <stdint.h>
 
 struct handoffs;
+struct mail;
 struct msg;
 struct node;
 struct pending;
@@ -43,11 +44,17 @@ struct handoff {
     struct msg *msg;         /* owned */
     struct pending *pending; /* the publisher's, which waits for the result; may be NULL */
     uint64_t number;
-    uint32_t to; /* shard */
+    uint32_t to;  /* shard */
+    bool is_mail; /* an ordinary message that only keeps its place, see handoffs_hold_mail() */
 };
 
 /* Puts p for each shard in the bit set `shards` into the next batch. */
 void handoff_give(struct shard *sh, struct publication *p, uint64_t shards);
+/* The session's will is about to be published. If handoffs of the client wait for their commit, the will
+ * waits behind them, and so do the messages of the client's next connection. */
+void handoffs_hold_mail(const struct session *s);
+/* Sends a MAIL_PUBLISH of p to a shard, now or behind such a will. */
+void handoffs_mail(struct shard *sh, const struct publication *p, uint32_t to, const struct mail *m);
 /* Its record is to be deleted. */
 void handoff_forget(struct shard *sh, uint64_t number);
 

@@ -20,6 +20,8 @@ struct claims {
 struct handoffs {
     struct handoff *v;
     uint32_t n, cap;
+    uint64_t publishers; /* of the handoffs: a bit by the hash of the client id */
+    uint64_t behind;     /* those of them whose will waits here, and so all their further mail */
 };
 
 struct peer_queries {

@@ -7,6 +7,7 @@
 #include "node/core/conn.h"
 #include "node/core/publication.h"
 #include "node/core/publication_route.h"
+#include "node/core/roam/handoff.h"
 #include "node/core/roam/inquiry.h"
 #include "node/core/roam/notice.h"
 #include "node/core/session/persist.h"
@@ -92,6 +93,7 @@ void will_route(struct session *s, const struct message_in *m, uint64_t origin)
     CHECK(match != NULL); /* checked at CONNECT, or after a change */
     COUNT(sh, WILL_PUBLISHED);
     notice_begin(s);
+    handoffs_hold_mail(s);
     publication_route(sh, &p, match); /* [MQTT-3.1.2-15] */
     publication_fini(sh, &p);
 }
