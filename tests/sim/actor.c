@@ -182,7 +182,9 @@ void actor_connect_begin(struct actor *a, uint32_t node, bool clean)
                                          : a->expiry_s ? a->expiry_s
                                                        : 1000000,
                              .will_topic = a->will_topic,
-                             .will_payload = "0"};
+                             .will_payload = "0",
+                             .will_retain = a->retains,
+                             .will_delay_s = a->will_delay_s};
     actor_drop(a);
     a->node = node;
     a->pipe = pipe_new(a->stage->world, node, a->id);
@@ -243,7 +245,7 @@ static void last_number_send(struct actor *a, const char *topic, unsigned qos, b
 {
     char payload[16];
     snprintf(payload, sizeof payload, "%u", a->number_of[a->next_id]);
-    wire_publish(&a->pipe->up, VERSION, topic, payload, qos, false, is_dup, qos ? a->next_id : 0);
+    wire_publish(&a->pipe->up, VERSION, topic, payload, qos, a->retains, is_dup, qos ? a->next_id : 0);
 }
 
 void actor_publish(struct actor *a, const char *topic, uint32_t number, unsigned qos)

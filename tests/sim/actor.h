@@ -6,7 +6,7 @@
 
 #include "tests/sim/world.h"
 
-enum { ACTORS_MAX = 12, GOT_MAX = 20000, OPEN_PUBLISHES_MAX = 20000 };
+enum { ACTORS_MAX = 40, GOT_MAX = 20000, OPEN_PUBLISHES_MAX = 20000 };
 
 struct stage;
 
@@ -18,6 +18,8 @@ struct actor {
     uint32_t expiry_s;      /* of its sessions; 0: for ever */
     bool is_local;          /* its sessions end with their connections */
     const char *will_topic; /* NULL: it has no will */
+    uint32_t will_delay_s;
+    bool retains; /* its will and its numbers */
     bool is_online, session_present;
     bool is_deaf; /* it acknowledges nothing, and what it gets does not count */
     uint16_t next_id;

@@ -73,7 +73,8 @@ void wire_connect(struct wbuf *b, const struct wire_connect *c)
     struct wbuf x = {0};
     put_text(&x, "MQTT");
     put8(&x, (unsigned)c->version);
-    put8(&x, (c->clean ? 2u : 0) | (c->will_topic ? 0x0cu : 0)); /* a will with QoS 1 */
+    put8(&x, (c->clean ? 2u : 0) | (c->will_topic ? 0x0cu : 0) |
+                 (c->will_retain ? 0x20u : 0)); /* a will with QoS 1 */
     put16(&x, 0);
     if (c->version == 5) {
         put8(&x, c->receive_max ? 8 : 5);
@@ -87,7 +88,11 @@ void wire_connect(struct wbuf *b, const struct wire_connect *c)
     put_text(&x, c->id);
     if (c->will_topic) {
         if (c->version == 5)
-            put8(&x, 0);
+            put8(&x, c->will_delay_s ? 5 : 0);
+        if (c->will_delay_s) {
+            put8(&x, 24);
+            put32(&x, c->will_delay_s);
+        }
         put_text(&x, c->will_topic);
         put_text(&x, c->will_payload);
     }

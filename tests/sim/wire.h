@@ -28,6 +28,8 @@ struct wire_connect {
     uint16_t receive_max;   /* 5.0; 0: not said */
     const char *will_topic; /* NULL: none */
     const char *will_payload;
+    bool will_retain;
+    uint32_t will_delay_s; /* 5.0 */
 };
 void wire_connect(struct wbuf *b, const struct wire_connect *c);
 void wire_publish(struct wbuf *b, int version, const char *topic, const char *payload, unsigned qos,
