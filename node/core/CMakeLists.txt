@@ -143,8 +143,12 @@ covey_library(NAME node_core SOURCES
   retain/delayed_pace.c
   retain/delayed_topic.c
   retain/replay.c
+  retain/replay_behind.c
   retain/replay_find.c
+  retain/replay_item.c
   retain/replay_live.c
+  retain/replay_send.c
+  retain/replay_store.c
   retain/retained.c
   retain/retained_defer.c
   retain/retained_keep.c

@@ -105,7 +105,7 @@ static struct session *conn_stop(struct conn *c)
     c->read_paused = 1;
     wheel_stop(&c->timer);
     ackq_drop(c);
-    replay_free(c);
+    replay_detach(c);
     history_readers_end(c);
     alias_in_free(c->alias_in); /* [MQTT-3.3.2-7] */
     alias_out_free(c->alias_out);

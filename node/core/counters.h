@@ -85,6 +85,7 @@
     X(LOST_NO_MEMORY, "messages.shared.dead_letters_lost.no_memory")     \
     X(LOST_NOT_TAKEN, "messages.shared.dead_letters_lost.not_delivered") \
     X(RETAINED_REFUSED, "messages.retained.refused")                     \
+    X(RETAINED_OVERTAKEN, "messages.retained.overtaken")                 \
     X(MESSAGES_DELAYED, "messages.delayed")                              \
     X(DELAYED_REFUSED, "messages.delayed.refused")                       \
     X(TAKEN_OVER, "messages.taken_over")                                 \

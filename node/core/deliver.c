@@ -242,7 +242,7 @@ static inline bool is_out(struct shard *sh, struct publication *p, struct subscr
 {
     if (unlikely(sub->pass != sh->gate.pass) && !lets_pass(sh, p, sub))
         return true;
-    if (unlikely(sh->replays_holding))
+    if (unlikely(sh->replays.connected_n))
         p->look |= DELIVER_BEHIND;
     if (p->origin != sub->session->number || !p->origin)
         return false;

@@ -99,11 +99,8 @@ struct shard {
     struct outpool outpool;
     struct msg_pool msg_pool;
     struct payloads payloads;
-    struct list dirty;              /* connections */
-    struct list replays;            /* that wait for retained messages to be stored */
-    uint32_t replays_holding;       /* that hold live messages aside */
-    struct list replays_tired;      /* that go on in the next turn */
-    bool replays_are_called;        /* in which they are looked at */
+    struct list dirty; /* connections */
+    struct replays replays;
     uint64_t retained_mail_seen;    /* changes by other shards whose live messages have come */
     uint64_t retained_mail_awaited; /* what retained_mail_seen becomes when the shard's own call arrives */
     struct list conns;              /* all */

@@ -67,8 +67,7 @@ struct shard *shard_new(struct node *node, uint32_t number)
     msg_pool_init(&sh->msg_pool);
     payloads_init(&sh->payloads);
     list_init(&sh->dirty);
-    list_init(&sh->replays);
-    list_init(&sh->replays_tired);
+    replays_init(sh);
     list_init(&sh->conns);
     list_init(&sh->congested);
     list_init(&sh->paced);
@@ -127,6 +126,7 @@ void shard_free(struct shard *sh)
     pace_spares_free(sh);
     waves_fini(sh);
     sessions_free(sh);
+    replays_fini(sh);
     if (sh->histories)
         histories_fini(sh);
     subs_fini(&sh->subs);
@@ -259,6 +259,7 @@ void shard_tick(struct shard *sh)
     notices_tick(sh);
     bans_tick(sh);
     delayed_tick(sh);
+    replays_tick(sh);
     exclusive_tick(sh);
     if (!sh->has_late_timers)
         conn_timers_run(sh, NULL);

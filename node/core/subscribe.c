@@ -143,8 +143,7 @@ enum reason session_subscribe(struct session *s, struct subscribe_item *item, ui
 void subscription_end(struct session *s, struct subscription *sub)
 {
     broadcasts_catch_up(s);
-    if (s->conn)
-        replay_del(s->conn, sub);
+    replay_del(sub);
     if (session_is_persistent(s))
         persist_sub_end(sub);
     if (s->conn && route_is_shared(sub->route))

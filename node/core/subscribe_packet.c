@@ -74,7 +74,10 @@ static void on_settled(struct shard *sh, void *arg, enum reason code)
         suback_undo(s, answer->suback, refusal_code(code));
     else if (s && unlikely(answer->suback->exclusive.n))
         exclusive_settle(sh, answer);
+    const bool is_subscribed = s && answer->type == PACKET_SUBACK && !answer->suback->awaits_readers;
     pending_release(sh, answer, RC_SUCCESS);
+    if (is_subscribed && s->conn) /* before the next live message comes */
+        replay_run(s->conn);
 }
 
 /* Releases p when the other nodes know the session's routes. must: as in MAIL_BARRIER. */
@@ -334,6 +337,8 @@ bool on_unsubscribe(struct conn *c, const uint8_t *body, uint32_t n)
         const struct bytes filter =
             c->is_mounted ? mount_filter(c->shard, s->mount, item.filter) : item.filter;
         denied_note(b, was_reader ? NULL : denied);
+        if (!was_reader && !denied)
+            replay_on_unsubscribe(c, filter);
         enum reason code = was_reader ? RC_SUCCESS
                            : denied   ? RC_NOT_AUTHORIZED
                                       : session_unsubscribe(s, filter, &b->text);
@@ -343,6 +348,7 @@ bool on_unsubscribe(struct conn *c, const uint8_t *body, uint32_t n)
         /* In a partition, messages that wait for their commit leave before the UNSUBACK. */
         b->awaits_store |= (code == RC_SUCCESS && session_is_persistent(s)) || s->partition;
     }
+    replay_run(c); /* live messages that have waited for these filters leave before the UNSUBACK */
     suback_answer(c, PACKET_UNSUBACK, sub.packet_id, b);
     return c->state == CONN_OPEN;
 }

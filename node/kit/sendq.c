@@ -114,6 +114,12 @@ static void ring_shrink(struct ring *r)
         ring_resize(r, (r->mask + 1) / 4);
 }
 
+void sendq_trim_tail(struct sendq *q)
+{
+    if (q->tail.mask >= 1024 && q->tail.first == q->tail.end)
+        ring_resize(&q->tail, RING_MIN);
+}
+
 void sendq_done(struct sendq *q, uint64_t seq)
 {
     struct slot *s = sendq_find(q, seq);

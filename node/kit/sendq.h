@@ -231,6 +231,8 @@ static inline bool sendq_lacks_id(const struct sendq *q)
 /* Ends sendq_lacks_id() for a queue that is all in its window: the oldest message in flight takes the next
  * number, which has the same packet id. The numbers of the waiting messages grow by one. */
 void sendq_skip_id(struct sendq *q);
+/* Frees the slots that a burst has left in the tail, if that is empty. */
+void sendq_trim_tail(struct sendq *q);
 /* Marks it done and moves low past what is done. */
 void sendq_done(struct sendq *q, uint64_t seq);
 

@@ -182,7 +182,29 @@ void record_session_shift(struct record_session *r, uint64_t by_ms)
         msg_shift(r->will, by_ms);
 }
 
-static Covey__Record__Subscription sub_message(const struct record_sub *r)
+static void replay_message(Covey__Record__Replay *m, const struct record_replay *r)
+{
+    covey__record__replay__init(m);
+    m->place = data_of(r->place);
+    m->stop = data_of(r->stop);
+    m->will_wrap = r->will_wrap;
+    m->seed = r->seed;
+    m->early = data_of(r->early);
+}
+
+static struct record_replay replay_from(const Covey__Record__Replay *m)
+{
+    if (!m)
+        return (struct record_replay){0};
+    return (struct record_replay){.is_due = true,
+                                  .will_wrap = m->will_wrap,
+                                  .place = bytes_from(m->place),
+                                  .stop = bytes_from(m->stop),
+                                  .early = bytes_from(m->early),
+                                  .seed = m->seed};
+}
+
+static Covey__Record__Subscription sub_message(const struct record_sub *r, Covey__Record__Replay *replay)
 {
     Covey__Record__Subscription m = COVEY__RECORD__SUBSCRIPTION__INIT;
     m.filter = data_of(r->filter);
@@ -190,18 +212,22 @@ static Covey__Record__Subscription sub_message(const struct record_sub *r)
     m.id = r->id;
     m.options = (uint32_t)(r->qos | r->no_local << 2 | r->retain_as_published << 3 | r->retain_handling << 4 |
                            r->is_granted << 6);
+    if (r->replay.is_due)
+        replay_message(m.replay = replay, &r->replay);
     return m;
 }
 
 uint32_t record_sub_size(const struct record_sub *r)
 {
-    Covey__Record__Subscription m = sub_message(r);
+    Covey__Record__Replay replay;
+    Covey__Record__Subscription m = sub_message(r, &replay);
     return (uint32_t)covey__record__subscription__get_packed_size(&m);
 }
 
 void record_sub_put(uint8_t *p, const struct record_sub *r)
 {
-    Covey__Record__Subscription m = sub_message(r);
+    Covey__Record__Replay replay;
+    Covey__Record__Subscription m = sub_message(r, &replay);
     covey__record__subscription__pack(&m, p);
 }
 
@@ -219,6 +245,7 @@ bool record_sub_read(struct record_sub *r, struct bytes b)
         .retain_as_published = m->options >> 3 & 1,
         .retain_handling = m->options >> 4 & 3,
         .is_granted = m->options >> 6 & 1,
+        .replay = replay_from(m->replay),
         .held = m,
     };
     if (r->qos < 3 && r->filter.n && (size_t)r->filter.n + r->group.n <= UINT16_MAX)

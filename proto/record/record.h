@@ -57,6 +57,14 @@ struct record_session {
     void *held; /* when read: what the views are in */
 };
 
+/* The fields are those of Replay in record.proto. */
+struct record_replay {
+    bool is_due; /* false: the record has none */
+    bool will_wrap;
+    struct bytes place, stop, early;
+    uint64_t seed;
+};
+
 struct record_sub {
     struct bytes filter;
     struct bytes group;
@@ -66,6 +74,7 @@ struct record_sub {
     bool no_local;
     bool retain_as_published;
     bool is_granted; /* by the authorization server, not by rules */
+    struct record_replay replay;
     void *held;
 };
 

@@ -42,6 +42,7 @@ enum { RPC_VERSION = COVEY_RPC_VERSION, RPC_VERSION_MIN = COVEY_RPC_VERSION_MIN 
 #define RPC_FEATURE_CLIENT_ATTRS      (1ull << 22) /* attributes, tenants and publisher properties */
 #define RPC_FEATURE_HISTORIES         (1ull << 23) /* stored histories, and their shard messages */
 #define RPC_FEATURE_WILL_QUERIES      (1ull << 24) /* WILL with ASK to NOTED */
+#define RPC_FEATURE_STORED_REPLAYS    (1ull << 25) /* stores which retained messages a session still gets */
 #define RPC_FEATURES                                                                                       \
     (RPC_VERSION >= 2                                                                                      \
          ? RPC_FEATURE_RETAINED_DIGESTS | RPC_FEATURE_ADMIN | RPC_FEATURE_BANS | RPC_FEATURE_CLAIM_AGAIN | \

@@ -121,6 +121,8 @@ const struct family families[] = {
      "Messages that were not taken from their publisher, by why."},
     {"messages.retained.refused", "covey_messages_retained_refused_total", NULL, 0,
      "Messages that were not retained because of the limits of retainer."},
+    {"messages.retained.overtaken", "covey_messages_retained_overtaken_total", NULL, 0,
+     "Times that live messages stopped waiting behind a subscriber's retained messages."},
     {"messages.delayed.refused", "covey_messages_delayed_refused_total", NULL, 0,
      "Messages to $delayed that were not taken."},
     {"messages.taken_over", "covey_messages_taken_over_total", NULL, 0,

@@ -6,6 +6,7 @@
 #include "node/core/partition/stream/receiver.h"
 #include "node/core/partition/stream/sender.h"
 #include "node/core/partition/tunnel/tunnel.h"
+#include "node/core/retain/retained.h"
 #include "node/core/shard_i.h"
 
 /* HANDOVER_OPENING lasts longer than OPENING_MS only while tunnels keep being reopened. */
@@ -21,6 +22,7 @@ static void resigning_begin(struct partition *p)
 {
     p->handover = (struct handover){.stage = HANDOVER_RESIGNING};
     nodes_await(p);
+    replays_on_handover(p);
     announcer_resign(p, MESSAGE_RESIGNING);
 }
 

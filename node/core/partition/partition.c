@@ -9,6 +9,7 @@
 #include "node/core/history/histories.h"
 #include "node/core/partition/broadcast.h"
 #include "node/core/partition/slices.h"
+#include "node/core/retain/retained.h"
 #include "storage/pieces.h"
 #include "node/core/session/qos0_wait.h"
 #include "node/core/partition/tunnel/ask.h"
@@ -75,6 +76,7 @@ static bool sessions_drop(struct partition *p, int32_t *work)
             continue;
         *work -= 1 + (int32_t)s->subs_n;
         TELL(sh, session_suspended, .session = s);
+        replay_free(s);
         while (s->subs_n)
             session_sub_del(s, s->subs[s->subs_n - 1]);
         session_remove(s);

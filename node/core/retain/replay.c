@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/conn.h"
-#include "node/core/deliver.h"
-#include "node/core/publication.h"
 #include "node/core/retain/replay_i.h"
 
-#include "node/core/session/payloads.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -13,22 +10,36 @@
 
 #include <stdlib.h>
 
-/* Retained messages on their way to a new subscriber. */
+/* The life of a replay, and what it waits for before it runs. */
 
-enum { REPLAY_OUT_BYTES = 256 << 10, REPLAY_QUEUED_MAX = 1 };
-/* Messages looked at in one go, and replays that go on in one turn: some milliseconds for the other clients.
- */
-enum { STEPS_MAX = 1000, RUNS_MAX = 4 };
+enum {
+    RUNS_MAX = 4,              /* replays that go on in one turn: some milliseconds for the other clients */
+    OFFLINE_TOPICS_MAX = 1024, /* in queued_topics of a replay that its connection leaves */
+};
 
-static void item_free(struct replay *r, struct replay_item *it)
+void replays_init(struct shard *sh)
 {
-    it->sub->is_replayed = 0;
-    sub_pass_reset(it->sub);
-    if (r->items.list.next == &it->link)
-        r->place.n = 0;
-    replay_items_del(&r->items, it);
-    uidset_fini(&it->early);
-    free(it);
+    list_init(&sh->replays.connected);
+    list_init(&sh->replays.fenced);
+    list_init(&sh->replays.tired);
+    ptrtab_init(&sh->replays.by_session, offsetof(struct replay_items, hash), NULL);
+}
+
+void replays_fini(struct shard *sh)
+{
+    ptrtab_fini(&sh->replays.by_session);
+}
+
+void replay_free(struct session *s)
+{
+    struct replay *r = replay_of(s);
+    if (!r)
+        return;
+    CHECK(!r->conn);
+    replay_items_fini(&r->items);
+    uidset_fini(&r->queued_topics);
+    free(r->held);
+    free(r);
 }
 
 static void held_release(struct conn *c)
@@ -37,7 +48,7 @@ static void held_release(struct conn *c)
         pending_release(c->shard, c->replay->held[--c->replay->held_n], RC_SUCCESS);
 }
 
-void replay_free(struct conn *c)
+void replay_detach(struct conn *c)
 {
     held_release(c);
     struct replay *r = c->replay;
@@ -46,15 +57,19 @@ void replay_free(struct conn *c)
     c->replay = NULL;
     if (c->is_tunnel) /* its edge hears that the retained messages are through */
         conn_mark_dirty(c);
-    while (!list_is_empty(&r->items.list))
-        item_free(r, container_of(r->items.list.next, struct replay_item, link));
-    replay_items_fini(&r->items);
     list_del(&r->wait_link);
+    list_del(&r->connected_link);
+    c->shard->replays.connected_n--;
     if (r->barrier)
         r->barrier->replay = NULL;
-    replay_aside_end(r);
-    free(r->held);
-    free(r);
+    r->barrier = NULL;
+    replay_live_end(r);
+    r->conn = NULL;
+    r->is_running = false;
+    if (!replay_is_resumable(c->session) || (!r->items.n && !replay_has_queued(r)))
+        replay_free(c->session);
+    else if (r->queued_topics.n > OFFLINE_TOPICS_MAX)
+        uidset_fini(&r->queued_topics);
 }
 
 /* Whoever publishes from now on finds the subscription; what was published before is under way to the store.
@@ -83,30 +98,79 @@ static uint64_t changes_in_mail(const struct shard *sh, const struct retained_fe
     return n > sh->retained_mail_seen ? n : 0;
 }
 
-void replay_add(struct conn *c, struct subscription *sub)
+static void wait_begin(struct replay *r)
 {
-    if (!c->replay) {
-        c->replay = mem_zalloc(sizeof *c->replay);
-        c->replay->conn = c;
-        replay_items_init(&c->replay->items, c->shard->node->conf.seed);
-        list_init(&c->replay->wait_link);
-    }
-    wait_anew(c->replay);
-    c->replay->changes_in_mail = changes_in_mail(c->shard, &c->replay->fence);
-    c->replay->may_fence_again = c->replay->changes_in_mail != 0;
-    replay_del(c, sub);
-    struct replay_item *it = mem_zalloc(sizeof *it);
-    it->sub = sub;
-    sub->is_replayed = 1;
-    sub_pass_reset(sub);
-    replay_items_add(&c->replay->items, it);
+    wait_anew(r);
+    r->changes_in_mail = changes_in_mail(r->conn->shard, &r->fence);
+    r->may_fence_again = r->changes_in_mail != 0;
+    r->is_overtaken = client_id_is_bridge(session_id(r->items.session)); /* see replay_is_resumable() */
 }
 
-void replay_del(struct conn *c, const struct subscription *sub)
+static void replay_link(struct replay *r, struct conn *c)
 {
-    struct replay_item *it = c->replay && sub->is_replayed ? replay_items_of(&c->replay->items, sub) : NULL;
+    r->conn = c;
+    c->replay = r;
+    list_push(&c->shard->replays.connected, &r->connected_link);
+    c->shard->replays.connected_n++;
+}
+
+void replay_attach(struct conn *c)
+{
+    struct replay *r = replay_of(c->session);
+    if (!r)
+        return;
+    while (r->items.n && !c->settings->retain_available)
+        replay_finish(r, container_of(r->items.list.next, struct replay_item, link));
+    replay_link(r, c);
+    wait_begin(r);
+    r->holds_all_topics = true;
+    r->is_started = list_is_empty(&r->fresh) && !replay_is_waiting(c);
+    c->out_waits = 1; /* it runs behind the CONNACK */
+}
+
+static struct replay *replay_get(struct session *s)
+{
+    struct replay *r = replay_of(s);
+    if (r)
+        return r;
+    r = mem_zalloc(sizeof *r);
+    replay_items_init(&r->items, s);
+    list_init(&r->fresh);
+    list_init(&r->dirty);
+    list_init(&r->wait_link);
+    list_init(&r->behind_store);
+    list_init(&r->behind_queue);
+    if (s->conn)
+        replay_link(r, s->conn);
+    return r;
+}
+
+void replay_add(struct conn *c, struct subscription *sub)
+{
+    struct replay *r = replay_get(c->session);
+    struct replay_item *it = replay_item_of(sub);
+    wait_begin(r);
     if (it)
-        item_free(c->replay, it);
+        replay_item_restart(it);
+    else
+        it = replay_items_add(&r->items, sub);
+    if (list_is_empty(&it->fresh_link))
+        list_push(&r->fresh, &it->fresh_link);
+    if (replay_is_resumable(c->session))
+        replay_probe(r, it);
+}
+
+void replay_restore(struct subscription *sub, const struct record_replay *stored)
+{
+    if (stored->is_due && !sub->is_replayed)
+        replay_item_restore(replay_items_add(&replay_get(sub->session)->items, sub), stored);
+}
+
+void replay_del(const struct subscription *sub)
+{
+    struct replay_item *it = replay_item_of(sub);
+    if (it)
+        replay_items_del(replay_items_of(sub->session), it);
 }
 
 /* ---- waiting -------------------------------------------------------------------------------------- */
@@ -179,7 +243,7 @@ static bool fence_await(struct shard *sh, struct replay *r)
     if (retained_fence_is_passed(sh->node, &r->fence))
         return false;
     if (list_is_empty(&r->wait_link)) {
-        list_push(&sh->replays, &r->wait_link);
+        list_push(&sh->replays.fenced, &r->wait_link);
         hurry(sh, r);
     }
     __atomic_or_fetch(&sh->node->replays_waiting, 1ull << sh->number, __ATOMIC_ACQ_REL);
@@ -203,7 +267,7 @@ static bool mail_await(struct shard *sh, struct replay *r)
     if (r->changes_in_mail <= sh->retained_mail_seen)
         return false;
     if (list_is_empty(&r->wait_link))
-        list_push(&sh->replays, &r->wait_link);
+        list_push(&sh->replays.fenced, &r->wait_link);
     if (sh->retained_mail_awaited == sh->retained_mail_seen) {
         sh->retained_mail_awaited = sum_of_others(sh, sh->node->retained_done);
         shard_call(sh, sh->number, on_mail_seen, NULL);
@@ -223,110 +287,144 @@ static bool second_fence_await(struct shard *sh, struct replay *r)
     return fence_await(sh, r);
 }
 
+/* The store has all that was published before the SUBSCRIBE. A position that only now proves to be needed has
+ * missed the commit of the subscription, so the SUBACK waits for the next one. */
+static void fresh_settle(struct replay *r)
+{
+    struct session *s = r->items.session;
+    bool needs_commit = false;
+    for (struct list *l; (l = list_pop(&r->fresh));) {
+        struct replay_item *it = container_of(l, struct replay_item, fresh_link);
+        if (it->is_durable || !replay_is_resumable(s))
+            continue;
+        replay_probe(r, it);
+        needs_commit |= it->is_durable;
+        if (!it->is_durable)
+            replay_finish(r, it);
+    }
+    for (uint32_t i = 0; needs_commit && !session_persist(s)->has_failed && i < r->held_n; i++)
+        session_await_store(s, pending_ref(r->held[i]));
+}
+
+/* The SUBACK comes first. But it may stand behind the PUBACK of a message that a replay holds aside, and then
+ * each would wait for the other. */
+static bool suback_is_awaited(const struct replay *r)
+{
+    const struct ackq *acks = r->conn->ackq;
+    return r->items.n && acks && acks->subacks && (acks->next.first->suback || !replay_aside_is_awaited(r));
+}
+
+enum start_when { START_BEHIND_SUBACK, START_NOW };
+
 /* False: it has to wait, or its connection has ended. */
-static bool start(struct replay *r)
+static bool start(struct replay *r, enum start_when when)
 {
     struct conn *c = r->conn;
     struct shard *sh = c->shard;
     if (r->barrier || fence_await(sh, r) || mail_await(sh, r) || second_fence_await(sh, r))
         return false;
-    r->is_started = true;
-    /* The retained messages have missed the commit of the subscription, so the SUBACK waits for theirs. */
-    for (uint32_t i = 0; r->changes_in_mail && session_is_persistent(c->session) && i < r->held_n; i++)
-        session_await_store(c->session, pending_ref(r->held[i]));
+    r->may_fence_again = false;
+    r->holds_all_topics = true;
+    fresh_settle(r);
+    r->is_running = true; /* each SUBACK calls replay_run() */
     held_release(c);
-    if (c->replay == r)
-        replay_aside_release(r);
+    if (c->replay != r)
+        return false;
+    r->is_running = false;
+    if (when == START_BEHIND_SUBACK && suback_is_awaited(r))
+        return false;
+    r->is_started = true;
+    replay_aside_release(r);
     return c->replay == r;
 }
 
-/* ---- sending -------------------------------------------------------------------------------------- */
-
-static bool has_room(const struct conn *c)
-{
-    const struct sendq *q = c->session->q;
-    /* In a partition those with QoS 2 wait for a commit, which they are to share. */
-    uint32_t queued_max = c->is_tunnel ? c->session->inflight_max : REPLAY_QUEUED_MAX;
-    return outbuf_bytes(&c->out) < REPLAY_OUT_BYTES && (!q || q->next - q->sent < queued_max);
-}
-
-void replay_send(struct shard *sh, struct subscription *sub, struct bytes record)
-{
-    struct publication p = {.look = DELIVER_REPLAYS};
-    if (!msg_record_view(record, sh->wall_ms, &p.m, &p.origin) || (p.m.has_expiry && p.m.expiry_s == 0))
-        return;
-    p.origin = 0; /* No Local is about live messages; a client may read back what it has stored */
-    publication_share_payload(sh, &p);
-    deliver_sub(sh, &p, sub, true); /* [MQTT-3.3.1-8] of 3.1.1 */
-    publication_fini(sh, &p);
-}
-
-struct replay_ctx {
-    struct conn *conn;
-    struct replay_item *item;
-};
-
-static bool replay_one(void *ctx, struct bytes key, struct bytes record)
-{
-    const struct replay_ctx *x = ctx;
-    struct bytes topic = key;
-    if (!has_room(x->conn))
-        return false;
-    bool is_early = x->item->early.now &&
-                    (key.n <= RETAINED_PREFIX_MAX || msg_record_topic(record, &topic)) &&
-                    replay_is_early(x->conn->shard, x->item, topic);
-    if (!is_early)
-        replay_send(x->conn->shard, x->item->sub, record);
-    return true;
-}
+/* ---- running -------------------------------------------------------------------------------------- */
 
 static void go_on(struct shard *sh, void *arg);
 
 static void go_on_later(struct shard *sh)
 {
-    if (!sh->replays_are_called)
+    if (!sh->replays.is_called)
         shard_call(sh, sh->number, go_on, NULL);
-    sh->replays_are_called = true;
+    sh->replays.is_called = true;
 }
 
 static void go_on(struct shard *sh, void *arg)
 {
     struct list *l;
     (void)arg;
-    sh->replays_are_called = false;
-    for (unsigned i = 0; i < RUNS_MAX && (l = list_pop(&sh->replays_tired)); i++)
+    sh->replays.is_called = false;
+    for (unsigned i = 0; i < RUNS_MAX && (l = list_pop(&sh->replays.tired)); i++)
         replay_run(container_of(l, struct replay, wait_link)->conn);
-    if (!list_is_empty(&sh->replays_tired))
+    if (!list_is_empty(&sh->replays.tired))
         go_on_later(sh);
+}
+
+static void piece_run(struct replay *r)
+{
+    struct conn *c = r->conn;
+    r->is_running = true;
+    replay_on_queue_step(c);
+    switch (replay_send_piece(r)) {
+    case RETAINED_SCAN_DONE:
+        replay_behind_release(r);
+        break;
+    case RETAINED_SCAN_STOPPED:
+        c->out_waits = 1; /* the drained buffer, or an acknowledgement, calls again */
+        break;
+    case RETAINED_SCAN_TIRED:
+        if (list_is_empty(&r->wait_link))
+            list_push(&c->shard->replays.tired, &r->wait_link);
+        go_on_later(c->shard);
+        break;
+    }
+    r->is_running = false;
+    if (!r->items.n && !r->behind_bytes && !replay_has_queued(r))
+        replay_detach(c);
 }
 
 void replay_run(struct conn *c)
 {
     struct replay *r = c->replay;
-    struct shard *sh = c->shard;
-    uint32_t steps = STEPS_MAX;
-    if (!r || r->is_running || (!r->is_started && !start(r)))
+    if (r && !r->is_running && (r->is_started || start(r, START_BEHIND_SUBACK)))
+        piece_run(r);
+    if (c->replay)
+        replay_touch(c->replay);
+}
+
+void replay_on_unsubscribe(struct conn *c, struct bytes filter)
+{
+    struct replay *r = c->replay;
+    struct topic_filter f;
+    const struct subscription *sub =
+        r && topic_filter_parse(filter, 0, &f) == TOPIC_OK ? session_sub_of(c->session, &f) : NULL;
+    if (!sub || !sub->is_replayed || (!r->is_started && !start(r, START_NOW)))
         return;
-    r->is_running = true;
-    while (!list_is_empty(&r->items.list)) {
-        struct replay_ctx x = {c, container_of(r->items.list.next, struct replay_item, link)};
-        switch (retained_scan(sh, route_filter(x.item->sub->route), &r->place, &steps, replay_one, &x)) {
-        case RETAINED_SCAN_DONE:
-            item_free(r, x.item);
+    struct replay_item *it =
+        session_sub_of(c->session, &f) ? replay_item_of(sub) : NULL; /* a failed SUBACK ends it */
+    if (it)
+        replay_flush(r, it);
+}
+
+/* Whether neither an acknowledgement nor the out buffer is sure to make the replay go on. */
+static bool needs_turn(const struct replay *r)
+{
+    const struct sendq *q = r->items.session->q;
+    return !r->is_started || (outbuf_is_empty(&r->conn->out) && !(q && sendq_is_waiting(q))) ||
+           (!r->items.n && !list_is_empty(&r->behind_store));
+}
+
+void replays_tick(struct shard *sh)
+{
+    list_each (l, &sh->replays.connected) {
+        struct replay *r = container_of(l, struct replay, connected_link);
+        if (r->behind_bytes && sh->now_ms >= r->pass_ms)
+            replay_overtake(r);
+        if (r->barrier || !list_is_empty(&r->wait_link) || !needs_turn(r))
             continue;
-        case RETAINED_SCAN_STOPPED:
-            c->out_waits = 1; /* the drained buffer, or an acknowledgement, calls again */
-            break;
-        case RETAINED_SCAN_TIRED:
-            if (list_is_empty(&r->wait_link))
-                list_push(&sh->replays_tired, &r->wait_link);
-            go_on_later(sh);
-            break;
-        }
-        r->is_running = false;
-        return;
+        list_push(&sh->replays.tired, &r->wait_link);
+        go_on_later(sh);
     }
-    replay_free(c);
 }
 
 /* Those that wait for a commit look again. */
@@ -336,7 +434,7 @@ static void wake(struct shard *sh, void *arg)
     (void)arg;
     list_init(&ready);
     __atomic_and_fetch(&sh->node->replays_waiting, ~(1ull << sh->number), __ATOMIC_ACQ_REL);
-    list_splice(&ready, &sh->replays);
+    list_splice(&ready, &sh->replays.fenced);
     struct list *l;
     while ((l = list_pop(&ready)))
         replay_run(container_of(l, struct replay, wait_link)->conn);

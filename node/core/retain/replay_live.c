@@ -15,60 +15,11 @@
 
 enum { ASIDE_BYTES_MAX = 4 << 20 };
 
-static uint64_t hash_of(const struct shard *sh, struct bytes topic)
+/* A live message that its session has no room for must not take the retained one with it. */
+static void retained_first(struct replay *r, const struct publication *p, unsigned qos)
 {
-    return routes_hash(sh->node->routes, topic) | 1; /* 0 is nobody's */
-}
-
-static bool is_done(const struct replay *r, const struct replay_item *it, struct bytes topic, uint64_t hash)
-{
-    uint8_t buf[RETAINED_KEY_MAX];
-    bool is_begun = r->place.n && r->items.list.next == &it->link;
-    return (is_begun && bytes_cmp(retained_key(buf, topic), bytes_of(r->place.key, r->place.n)) <= 0) ||
-           uidset_has(&it->early, hash);
-}
-
-struct first {
-    struct shard *sh;
-    struct subscription *sub;
-};
-
-static void send_one(void *ctx, struct bytes key, struct bytes record)
-{
-    const struct first *f = ctx;
-    (void)key;
-    replay_send(f->sh, f->sub, record);
-}
-
-bool replay_is_early(const struct shard *sh, const struct replay_item *it, struct bytes topic)
-{
-    return uidset_has(&it->early, hash_of(sh, topic));
-}
-
-/* The retained message of the topic leaves before anything else of it, and is not sent again. True: there was
- * one.
- */
-static bool retained_first(struct shard *sh, struct replay *r, struct bytes topic)
-{
-    uint64_t hash = hash_of(sh, topic);
-    uint32_t n = replay_items_find(&r->items, topic);
-    bool is_sent = false;
-    for (uint32_t i = 0; i < n; i++) {
-        struct replay_item *it = r->items.found[i];
-        if (is_done(r, it, topic, hash))
-            continue;
-        uidset_add(&it->early, hash);
-        is_sent |= retained_get(sh, topic, send_one, &(struct first){sh, it->sub});
-    }
-    return is_sent;
-}
-
-/* The client sees this one at once, so an older retained one must not follow. */
-static void retained_never(const struct shard *sh, struct replay *r, struct bytes topic)
-{
-    uint32_t n = replay_items_find(&r->items, topic);
-    for (uint32_t i = 0; i < n; i++)
-        uidset_add(&r->items.found[i]->early, hash_of(sh, topic));
+    const bool replaces = p->m.retain && replay_session_takes(r->items.session, p, qos);
+    replay_send_topic(r, p->m.topic, replaces ? LIVE_REPLACES : LIVE_LEAVES);
 }
 
 /* A message that is stored together with something else cannot wait. */
@@ -78,16 +29,21 @@ static bool can_wait(const struct publication *p, const struct session *s, const
 }
 
 /* Its publisher is answered later: one whose message was refused may lose its connection. */
-static void aside_deliver(struct shard *sh, struct session *s, struct replay_aside *a)
+static void aside_deliver(struct replay *r, struct replay_aside *a)
 {
+    struct session *s = r->items.session;
+    struct shard *sh = s->shard;
     struct publication p = {.m = msg_view(a->msg, sh->wall_ms),
                             .msg = a->msg,
                             .pending = a->pending,
                             .origin = a->msg->origin,
                             .uid = a->msg->uid,
                             .hold = a->hold};
-    deliver_kept(sh, &p, s,
-                 &(struct publish_how){.ids = a->ids, .ids_n = a->ids_n, .qos = a->qos, .retain = a->retain});
+    const struct publish_how how = {.ids = a->ids, .ids_n = a->ids_n, .qos = a->qos, .retain = a->retain};
+    if (s->conn || a->qos)
+        retained_first(r, &p, a->qos);
+    if (!s->conn || !replay_behind_add(r, &p, &how))
+        deliver_kept(sh, &p, s, &how);
     a->failed = p.refused ? RC_QUOTA_EXCEEDED : RC_SUCCESS;
 }
 
@@ -99,25 +55,30 @@ static void aside_forget(struct replay_aside *a)
     a->ids = NULL;
 }
 
-static void aside_bytes_set(struct replay *r, size_t bytes)
+static void aside_push(struct replay *r, struct replay_aside a)
 {
-    r->conn->shard->replays_holding -= r->aside_bytes > 0;
-    r->conn->shard->replays_holding += bytes > 0;
-    r->aside_bytes = bytes;
+    r->aside = mem_room(r->aside, r->aside_n, &r->aside_cap, sizeof *r->aside);
+    r->aside[r->aside_n++] = a;
+    r->aside_bytes += a.msg ? msg_size(a.msg) : 0;
+}
+
+bool replay_aside_is_awaited(const struct replay *r)
+{
+    for (uint32_t i = 0; i < r->aside_n; i++)
+        if (r->aside[i].pending)
+            return true;
+    return false;
 }
 
 /* One that cannot wait does not pass those that do: they leave before it. What is left of them is what their
- * publishers wait for. False: there were none. */
-static bool aside_hurry(struct shard *sh, struct replay *r)
+ * publishers wait for. */
+static void aside_hurry(struct replay *r)
 {
     uint32_t n = r->aside_n, left = 0;
-    bool is_any = r->aside_bytes > 0;
     for (uint32_t i = 0; i < n; i++) {
         struct replay_aside *a = &r->aside[i];
         if (a->msg) {
-            if (a->msg->retain)
-                retained_never(sh, r, msg_topic(a->msg));
-            aside_deliver(sh, r->conn->session, a);
+            aside_deliver(r, a);
             aside_forget(a);
         }
         if (a->pending)
@@ -125,55 +86,58 @@ static bool aside_hurry(struct shard *sh, struct replay *r)
     }
     r->aside_n = left;
     r->fenced_n = 0;
-    aside_bytes_set(r, 0);
-    return is_any;
+    r->aside_bytes = 0;
 }
 
 /* Whether the retained message of the topic is still to be sent. */
-static bool is_awaited(const struct shard *sh, struct replay *r, struct bytes topic)
+static bool is_awaited(struct replay *r, struct bytes topic)
 {
-    uint64_t hash = hash_of(sh, topic);
     uint32_t n = replay_items_find(&r->items, topic);
-    while (n && is_done(r, r->items.found[n - 1], topic, hash))
+    while (n && !replay_item_awaits(r->items.found[n - 1], topic))
         n--;
     return n > 0;
 }
 
-bool replay_on_live(struct shard *sh, struct publication *p, struct session *s, const struct publish_how *how)
+/* False: there is no memory for it. */
+static bool aside_add(struct replay *r, struct publication *p, const struct publish_how *how)
 {
-    struct replay *r = s->conn ? s->conn->replay : NULL;
-    if (!r)
+    const struct session *s = r->items.session;
+    struct msg *m = publication_msg(s->shard, p);
+    if (!m)
         return false;
-    if (r->is_started) {
-        if (retained_first(sh, r, p->m.topic))
-            publication_encode_anew(p);
-        return false;
-    }
-    /* No topic overtakes a message that waits. Shared subscriptions have an order of their own. */
-    const bool is_behind = r->aside_bytes && !p->alone;
-    if (!is_behind && !is_awaited(sh, r, p->m.topic))
-        return false;
-    struct msg *m = can_wait(p, s, r) ? publication_msg(sh, p) : NULL;
-    if (!m) {
-        if (aside_hurry(sh, r))
-            publication_encode_anew(p);
-        if (p->m.retain)
-            retained_never(sh, r, p->m.topic);
-        return false;
-    }
-    r->aside = mem_room(r->aside, r->aside_n, &r->aside_cap, sizeof *r->aside);
-    r->aside[r->aside_n++] = (struct replay_aside){
-        .msg = msg_ref(m),
-        .pending = how->qos && session_is_persistent(s) ? publication_wait(p) : NULL,
-        .ids = how->ids_n ? mem_dup(how->ids, how->ids_n * sizeof *how->ids) : NULL,
-        .ids_n = how->ids_n,
-        .qos = how->qos,
-        .hold = p->hold,
-        .retain = how->retain,
-    };
-    aside_bytes_set(r, r->aside_bytes + msg_size(m));
+    aside_push(r, (struct replay_aside){
+                      .msg = msg_ref(m),
+                      .pending = how->qos && session_is_persistent(s) ? publication_wait(p) : NULL,
+                      .ids = how->ids_n ? mem_dup(how->ids, how->ids_n * sizeof *how->ids) : NULL,
+                      .ids_n = how->ids_n,
+                      .qos = how->qos,
+                      .hold = p->hold,
+                      .retain = how->retain,
+                  });
     p->receivers++;
     return true;
+}
+
+bool replay_on_live(struct shard *sh, struct publication *p, struct session *s, const struct publish_how *how)
+{
+    struct replay *r = s->conn ? s->conn->replay : replay_of(s);
+    if (!r || (!s->conn && !how->qos && !sh->settings->queue_qos0))
+        return false;
+    if (r->is_inserting)
+        return aside_add(r, p, how);
+    if (s->conn && !r->is_started) {
+        /* No topic overtakes a message that waits. Shared subscriptions have an order of their own. */
+        const bool is_behind = (r->aside_bytes || r->holds_all_topics) && !p->alone;
+        if (!is_behind && !is_awaited(r, p->m.topic))
+            return false;
+        if (can_wait(p, s, r) && aside_add(r, p, how))
+            return true;
+        aside_hurry(r);
+    }
+    retained_first(r, p, how->qos);
+    const bool waits = s->conn && !p->alone && replay_behind_add(r, p, how);
+    publication_encode_anew(p);
+    return waits;
 }
 
 static void aside_answer(struct shard *sh, struct replay_aside *all, uint32_t n)
@@ -191,7 +155,7 @@ static struct replay_aside *aside_take(struct replay *r, uint32_t *n)
     *n = r->aside_n;
     r->aside = NULL;
     r->aside_n = r->aside_cap = r->fenced_n = 0;
-    aside_bytes_set(r, 0);
+    r->aside_bytes = 0;
     return all;
 }
 
@@ -209,21 +173,19 @@ static void same_look(void *ctx, struct bytes key, struct bytes record)
     s->is_so = msg_record_view(record, 0, &m, &origin) && bytes_eq(msg_payload(s->msg), m.payload);
 }
 
-/* Each retained message is to be sent so that none is older than the one before it. The store has what the
- * last of its topic has made of it, or at least what the last behind the fence has; else it is older than
- * all. Answers the topics for which a place is found. */
-static struct uidset places_find(struct shard *sh, struct replay_aside *all, uint32_t n, uint32_t fenced_n)
+/* Each retained message is to be sent so that none is older than the one before it. The store has what a
+ * live one of its topic has made of it, or at least what the last behind the fence has; else it is older than
+ * all. */
+static void places_find(struct shard *sh, struct replay_aside *all, uint32_t n, uint32_t fenced_n)
 {
-    struct uidset looked = {0}, placed = {0};
+    struct uidset placed = {0};
     for (uint32_t i = n; i-- > 0 && all[i].msg;) {
         struct bytes topic = msg_topic(all[i].msg);
-        uint64_t hash = hash_of(sh, topic);
+        uint64_t hash = replay_topic_hash(sh, topic);
         struct same same = {all[i].msg, false};
         if (!all[i].msg->retain || uidset_has(&placed, hash))
             continue;
-        if (!uidset_has(&looked, hash))
-            retained_get(sh, topic, same_look, &same);
-        uidset_add(&looked, hash);
+        retained_get(sh, topic, same_look, &same);
         if (same.is_so)
             all[i].where = REPLAY_BEFORE;
         else if (i < fenced_n)
@@ -231,43 +193,55 @@ static struct uidset places_find(struct shard *sh, struct replay_aside *all, uin
         if (all[i].where != REPLAY_ELSEWHERE)
             uidset_add(&placed, hash);
     }
-    uidset_fini(&looked);
-    return placed;
+    uidset_fini(&placed);
+}
+
+static void retained_insert(struct replay *r, struct bytes topic)
+{
+    r->is_inserting = true;
+    replay_send_topic(r, topic, LIVE_REPLACES);
+    r->is_inserting = false;
+}
+
+/* Puts each retained message that is newer than a live one of its topic among those held aside. */
+static void newer_insert(struct shard *sh, struct replay *r)
+{
+    uint32_t n, fenced_n = r->fenced_n;
+    struct replay_aside *all = aside_take(r, &n);
+    struct uidset seen = {0};
+    places_find(sh, all, n, fenced_n);
+    for (uint32_t i = 0; i < n; i++) {
+        const struct msg *m = all[i].msg;
+        const uint64_t hash = m ? replay_topic_hash(sh, msg_topic(m)) : 0;
+        if (m && all[i].where == REPLAY_BEFORE && uidset_has(&seen, hash))
+            retained_insert(r, msg_topic(m));
+        aside_push(r, all[i]);
+        uidset_add(&seen, hash);
+        if (m && all[i].where == REPLAY_BEHIND)
+            retained_insert(r, msg_topic(m));
+    }
+    uidset_fini(&seen);
+    free(all);
 }
 
 void replay_aside_release(struct replay *r)
 {
-    struct conn *c = r->conn;
-    struct shard *sh = c->shard;
-    uint32_t n, fenced_n = r->fenced_n;
+    struct shard *sh = r->conn->shard;
+    uint32_t n;
+    newer_insert(sh, r);
+    aside_hurry(r);
     struct replay_aside *all = aside_take(r, &n);
-    struct uidset placed = places_find(sh, all, n, fenced_n);
-    for (uint32_t i = 0; i < n; i++) {
-        if (!all[i].msg)
-            continue;
-        struct bytes topic = msg_topic(all[i].msg);
-        if (all[i].where == REPLAY_BEFORE || !uidset_has(&placed, hash_of(sh, topic)))
-            retained_first(sh, r, topic);
-        aside_deliver(sh, c->session, &all[i]);
-        if (all[i].where == REPLAY_BEHIND)
-            retained_first(sh, r, topic);
-    }
-    uidset_fini(&placed);
     aside_answer(sh, all, n);
 }
 
-void replay_aside_end(struct replay *r)
+void replay_live_end(struct replay *r)
 {
     struct conn *c = r->conn;
-    struct session *s = c->session;
     uint32_t n;
+    c->session->conn = NULL; /* which takes nothing more */
+    replay_behind_end(r);
+    aside_hurry(r);
+    c->session->conn = c;
     struct replay_aside *all = aside_take(r, &n);
-    for (uint32_t i = 0; s && session_is_persistent(s) && i < n; i++) {
-        if (!all[i].msg)
-            continue;
-        s->conn = NULL; /* which takes nothing more */
-        aside_deliver(c->shard, s, &all[i]);
-        s->conn = c;
-    }
     aside_answer(c->shard, all, n);
 }

@@ -7,7 +7,7 @@
  * A subscriber gets them straight from the store, a piece at a time as its connection takes them, so that a
  * subscription to everything costs no memory. To see what was published just before, a replay starts when the
  * changes that were under way at the time of the subscription are committed. Live messages go behind the
- * retained one of their topic (replay_i.h).
+ * retained ones (replay_i.h).
  *
  * Key: see retained_meta.h.
  *
@@ -22,9 +22,11 @@
 #include "node/core/retain/retained_meta.h"
 
 struct conn;
+struct partition;
 struct pending;
 struct publication;
 struct publish_how;
+struct record_replay;
 struct session;
 struct subscription;
 
@@ -40,10 +42,28 @@ void retained_delete(struct shard *sh, struct bytes topic);
  * by replay_on_live(). */
 void replay_add(struct conn *c, struct subscription *sub);
 /* Takes a subscription that goes away out of the replay. */
-void replay_del(struct conn *c, const struct subscription *sub);
+void replay_del(const struct subscription *sub);
+/* The client is about to unsubscribe from the filter. Its retained messages count as buffered, and are still
+ * delivered (MQTT 5.0, 3.10.4), unless they are too many for the session's queue. */
+void replay_on_unsubscribe(struct conn *c, struct bytes filter);
 /* Sends as many as there is room for. */
 void replay_run(struct conn *c);
-void replay_free(struct conn *c);
+/* The session of c, which has a replay, is about to send the next message of its queue. */
+void replay_on_queue_step(struct conn *c);
+/* A connection has taken its session, or is about to leave it. */
+void replay_attach(struct conn *c);
+void replay_detach(struct conn *c);
+/* Frees the replay of a session without a connection, before its subscriptions. The store keeps it. */
+void replay_free(struct session *s);
+/* Puts the positions that have changed into the batch that is being sealed, before the session's queue. */
+void replay_seal(struct session *s, struct store_batch *b);
+/* Goes on from the position in a subscription's record, if that has one. */
+void replay_restore(struct subscription *sub, const struct record_replay *stored);
+void replays_init(struct shard *sh);
+void replays_fini(struct shard *sh);
+void replays_tick(struct shard *sh);
+/* The partition's leader resigns: live messages that wait in its memory leave now. */
+void replays_on_handover(const struct partition *p);
 /* Does the replay wait for a commit? Then the SUBACK does too: p gets a reference that ends when the replay
  * starts. */
 bool replay_is_waiting(const struct conn *c);

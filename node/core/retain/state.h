@@ -2,12 +2,27 @@
 #ifndef COVEY_CORE_RETAIN_STATE_H
 #define COVEY_CORE_RETAIN_STATE_H
 
-/* What a shard keeps of this folder: the delayed messages that are due, see delayed.h. */
+/* What a shard keeps of this folder: its replays (replay_i.h), and the delayed messages that are due
+ * (delayed.h). */
 
+#include "node/kit/ptrtab.h"
 #include "proto/base/list.h"
 
 #include <stdbool.h>
 #include <stdint.h>
+
+struct replays {
+    uint32_t connected_n;
+    struct list connected;    /* those whose session has a connection */
+    struct ptrtab by_session; /* the struct replay_items of all */
+    struct list fenced;       /* those that wait for retained messages to be stored */
+    struct list tired;        /* those that go on in the next turn */
+    bool is_called;           /* that turn is asked for */
+    uint64_t behind_bytes;    /* of the live messages that wait behind them */
+    uint32_t flush_steps;     /* what is left for replay_flush() until flush_renew_ms (monotonic) */
+    uint64_t flush_bytes;
+    uint64_t flush_renew_ms;
+};
 
 enum { DELAYED_KEY_N = 16, DELAYED_RUNS_MIN = 16 /* at a time, with a subscriber that can hardly follow */ };
 

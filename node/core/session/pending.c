@@ -166,6 +166,7 @@ static void ack_write(struct conn *c, struct pending *p)
         conn_receive_give(c);
     if (p->suback) {
         c->ackq->subacks -= p->type == PACKET_SUBACK;
+        c->out_waits |= c->replay != NULL; /* retained messages follow */
         suback_send(c, (enum packet_type)p->type, p->packet_id, p->suback);
         return;
     }

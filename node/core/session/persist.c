@@ -150,18 +150,23 @@ void persist_forget(struct session *s)
     }
 }
 
+void persist_sub_put(const struct subscription *sub, struct store_batch *b, struct store_batch *keep)
+{
+    uint8_t key[SUB_KEY_N];
+    const struct record_sub r = subscription_record(sub);
+    const struct bytes k = sub_key(key, sub);
+    uint32_t n = record_sub_size(&r);
+    uint8_t *at = store_batch_reserve(keep, STORE_SUBS, k, n);
+    record_sub_put(at, &r);
+    store_batch_put(b, STORE_SUBS, k, bytes_of(at, n));
+}
+
 void persist_sub(struct subscription *sub)
 {
     if (!sub->session->partition)
         subs_keep(&sub->session->shard->subs, sub);
-    uint8_t key[SUB_KEY_N];
     struct persist *p = session_persist(sub->session);
-    const struct record_sub r = subscription_record(sub);
-    const struct bytes k = sub_key(key, sub);
-    uint32_t n = record_sub_size(&r);
-    uint8_t *at = store_batch_reserve(&p->keep, STORE_SUBS, k, n);
-    record_sub_put(at, &r);
-    store_batch_put(&p->ops, STORE_SUBS, k, bytes_of(at, n));
+    persist_sub_put(sub, &p->ops, &p->keep);
     sub->stored_in = p->batch;
     subs_member_keep(sub);
     p->subs_put++;

@@ -40,6 +40,8 @@ void persist_session_end(struct session *s);
 bool persist_is_ending(const struct session *s);
 bool persist_may_be_ending(const struct persist *p, uint32_t id_hash);
 void persist_sub(struct subscription *sub);
+/* Only writes its record: into a batch, and into the operations that are kept if that batch fails. */
+void persist_sub_put(const struct subscription *sub, struct store_batch *b, struct store_batch *keep);
 /* Replaces all stored subscriptions of the session by those that it has, which drops the rows of lost ones.
  */
 void persist_subs_renew(struct session *s);

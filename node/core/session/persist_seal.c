@@ -72,6 +72,8 @@ static void sessions_seal(struct persist *p, struct store_batch *b)
     while ((l = list_pop(&p->sessions))) {
         struct session *s = container_of(l, struct session, dirty_link);
         s->is_deferred = 0;
+        if (unlikely(s->shard->replays.by_session.n))
+            replay_seal(s, b);
         if (queue_may_wait(s)) {
             list_push(&waiting, l);
             if (!s->state_dirty)

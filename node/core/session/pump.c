@@ -2,6 +2,7 @@
 #include "node/core/access/gate.h"
 #include "node/core/backlog/backlog.h"
 #include "node/core/history/reader_deliver.h"
+#include "node/core/retain/retained.h"
 #include "node/core/session/qos0_wait.h"
 #include "node/core/deliver.h"
 #include "node/core/note.h"
@@ -119,6 +120,8 @@ static bool queue_send(struct session *s)
         uint64_t seq = q->sent;
         if (unlikely(s->conn->awaits_commit) && !qos0_wait_send(s->conn, seq))
             return true;
+        if (unlikely(s->conn->replay != NULL))
+            replay_on_queue_step(s->conn);
         if (unlikely(sendq_has_disk_part(q)) && q->win.first == q->win.end) {
             if (!queue_refill(s))
                 return false;

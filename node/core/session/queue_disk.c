@@ -171,6 +171,7 @@ void queue_on_stored(struct session *s, const struct sealed *sealed)
             sendq_count_out(q, slot);
         slot_clear(slot);
     }
+    sendq_trim_tail(q);
     /* Chunks that are on disk only become known again when they are read back. */
     while (q->chunks_n && q->chunks[q->chunks_n - 1].first >= q->win.end &&
            q->chunks[q->chunks_n - 1].last < q->tail.first)

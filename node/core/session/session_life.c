@@ -11,6 +11,7 @@
 #include "node/core/partition/state.h"
 #include "node/core/queue/id_wait.h"
 #include "node/core/queue/long_queue.h"
+#include "node/core/retain/retained.h"
 #include "node/core/roam/claim_tell.h"
 #include "node/core/roam/inquiry.h"
 #include "node/core/roam/notice.h"
@@ -35,6 +36,7 @@ static void ring_drop_pendings(struct ring *r)
 
 void session_free(struct session *s)
 {
+    replay_free(s);
     if (s->is_history)
         history_free(s);
     if (s->q) {
@@ -95,6 +97,7 @@ static void end_note(struct session *s, const char *reason, uint32_t lost)
 static uint32_t session_clear(struct session *s)
 {
     uint32_t lost = 0;
+    replay_free(s);
     wave_subs_end(s);
     const uint32_t jobs = s->is_backlog ? backlog_on_session_end(s) : 0;
     if (s->q) {
@@ -235,6 +238,7 @@ void session_link(struct session *s, struct conn *c)
     session_timer_start(s);
     if (s->q)
         sendq_rewind(s->q);
+    replay_attach(c);
 }
 
 void session_attach(struct session *s, struct conn *c)

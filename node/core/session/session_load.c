@@ -6,6 +6,7 @@
 #include "node/core/history/life.h"
 #include "node/core/partition/state.h"
 #include "node/core/queue/long_queue.h"
+#include "node/core/retain/retained.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/queue_disk.h"
 #include "node/core/session/session_record.h"
@@ -41,6 +42,7 @@ static bool load_sub(struct session *s, struct bytes record)
     struct subscription *sub =
         session_sub_add(s, &(struct topic_filter){.group = r.group, .filter = r.filter});
     subscription_restore(sub, &r);
+    replay_restore(sub, &r.replay);
     persist_sub_loaded(sub);
     record_sub_fini(&r);
     return true;

@@ -4,6 +4,7 @@
 #include "node/core/access/gate_ident.h"
 #include "node/core/history/state.h"
 #include "node/core/mount.h"
+#include "node/core/retain/replay_find.h"
 #include "node/core/session/session.h"
 #include "proto/base/mem.h"
 
@@ -38,6 +39,7 @@ struct record_session session_record(const struct session *s)
 
 struct record_sub subscription_record(const struct subscription *sub)
 {
+    const struct replay_item *it = replay_item_of(sub);
     return (struct record_sub){
         .filter = route_filter(sub->route),
         .group = route_group(sub->route),
@@ -47,6 +49,7 @@ struct record_sub subscription_record(const struct subscription *sub)
         .no_local = sub->no_local,
         .retain_as_published = sub->retain_as_published,
         .is_granted = sub->is_granted,
+        .replay = it && it->is_stored ? replay_item_record(it) : (struct record_replay){0},
     };
 }
 

@@ -48,12 +48,15 @@ static void device_open(struct broker *b, struct client *c, unsigned number, uin
     expect_connack(c, present);
 }
 
-/* The device subscribes, and leaves without acknowledging the retained message. Nothing is committed. */
+/* The device subscribes, and leaves without acknowledging the retained message. Nothing is committed, so it
+ * takes an UNSUBSCRIBE to put the message into the queue. */
 static void device_subscribes(struct broker *b, unsigned number)
 {
     struct client c;
+    uint8_t packet[16];
     device_open(b, &c, number, SESSION_NEW);
     client_subscribe(&c, 1, "firmware", 1);
+    client_send(&c, 0xa2, packet, put_text(be16_put(packet, 2), "firmware"));
     client_lose(&c);
 }
 

@@ -26,8 +26,8 @@ static void commit_end(struct broker *b, struct store_batch *batch)
     shard_on_stored(b->sh, OK);
 }
 
-/* The next PUBLISH, whatever its packet id; its acknowledgement, if it wants one. The SUBACK of a session
- * that is stored may come amid them. */
+/* The next PUBLISH, whatever its packet id; its acknowledgement, if it wants one. A SUBACK before it is
+ * skipped. */
 static void expect_message(struct client *c, bool retain, const char *payload)
 {
     uint8_t flags = 0;
@@ -65,8 +65,10 @@ static void check_order(const struct connect_how *who, uint8_t qos, uint8_t live
     client_publish(&p, live_flags, id++, "t", "v3");
     commit_end(b, &batch);
     broker_commit(b);
-    expect_message(&s, true, "v1");
-    expect_message(&s, false, "v2");
+    expect_suback(&s, 1, qos);
+    const bool is_replaced = who->expiry_s && live_flags & RETAIN; /* in the commit of the subscription */
+    expect_message(&s, !is_replaced, is_replaced ? "v2" : "v1");
+    expect_message(&s, is_replaced, is_replaced ? "v3" : "v2");
     expect_message(&s, false, "v3");
     client_publish(&p, live_flags, id++, "t", "v4");
     broker_commit(b);

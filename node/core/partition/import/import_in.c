@@ -15,6 +15,7 @@
 #include "node/core/partition/proto_bytes.h"
 #include "node/core/partition/tunnel.pb-c.h"
 #include "node/core/queue/long_queue.h"
+#include "node/core/retain/retained.h"
 #include "node/core/session/payloads.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/queue_chunk.h"
@@ -159,6 +160,7 @@ static void subscriptions_take(struct intake *t)
             if (sub && t->session->conn && f.group.n)
                 member_begin(sub);
             subscription_restore(sub, &r);
+            replay_restore(sub, &r.replay);
             persist_sub(sub);
         }
         record_sub_fini(&r);

@@ -252,6 +252,14 @@ const char *edge_inject(struct edge *e, const struct message_in *m, bool is_will
     return NULL;
 }
 
+/* A leader of 0.4.0 or older neither stores nor loads the position among the retained messages. To and from
+ * such a leader the edge repeats the unfinished SUBSCRIBE packets, whose retained messages begin anew. */
+static void old_leader_note(struct edge *e)
+{
+    e->had_old_leader = (e->had_old_leader && e->subscribes.n) ||
+                        !(e->shard->partitions->links[e->end.peer].features & RPC_FEATURE_STORED_REPLAYS);
+}
+
 void edge_hand_over(struct edge *e)
 {
     struct buffer ids = {0};
@@ -259,8 +267,10 @@ void edge_hand_over(struct edge *e)
         if (e->open->v[i].id)
             be16_put(buffer_add(&ids, 2), e->open->v[i].id);
     const struct bytes hello = hello_with_wait(e->hello, (uint32_t)(e->shard->now_ms - e->arrived_ms));
+    old_leader_note(e);
     SEND(e->shard, &e->end, reopen, .to = leadership_known(e->shard, e->partition), .passed = e->passed,
-         .hello = hello, .open_ids = buffer_bytes(&ids), .subscribes = buffer_bytes(&e->subscribes));
+         .hello = hello, .open_ids = buffer_bytes(&ids),
+         .subscribes = e->had_old_leader ? buffer_bytes(&e->subscribes) : bytes_str(""));
     free((void *)(uintptr_t)hello.p);
     buffer_fini(&ids);
     list_each_safe (l, &e->kept) {
@@ -278,8 +288,10 @@ void edge_on_answer(struct edge *e, unsigned type, uint16_t packet_id)
         struct kept *k = container_of(l, struct kept, link);
         if (k->answer != type || k->packet_id != packet_id)
             continue;
-        if (type == PACKET_SUBACK)
+        if (type == PACKET_SUBACK) {
+            old_leader_note(e);
             bytes_put(buffer_add(&e->subscribes, k->n), bytes_of(k->packet, k->n));
+        }
         kept_free(e, k);
         return;
     }

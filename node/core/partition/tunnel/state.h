@@ -39,12 +39,13 @@ struct edge {
     struct list kept;         /* the client's packets without an answer, oldest first */
     struct buffer subscribes; /* answered SUBSCRIBE packets whose retained messages are not through */
     uint64_t kept_bytes;
-    int64_t credit;    /* bytes that may be sent to the leader */
-    uint32_t consumed; /* bytes from the leader for which it has no credit yet */
-    uint32_t pings;    /* that the leader has yet to answer */
-    bool has_relayed;  /* a packet, since the last of them */
-    bool decides;      /* the leader of the last tunnel takes verdicts */
-    bool is_reopening; /* it has a place in the window */
+    int64_t credit;      /* bytes that may be sent to the leader */
+    uint32_t consumed;   /* bytes from the leader for which it has no credit yet */
+    uint32_t pings;      /* that the leader has yet to answer */
+    bool has_relayed;    /* a packet, since the last of them */
+    bool decides;        /* the leader of the last tunnel takes verdicts */
+    bool is_reopening;   /* it has a place in the window */
+    bool had_old_leader; /* one that stores no replays has served `subscribes` */
     bool drops_will;
     bool has_disconnect; /* the client has sent one */
     bool needs_attrs;    /* see listener_needs_attrs() */
