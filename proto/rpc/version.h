@@ -50,7 +50,7 @@ enum { RPC_VERSION = COVEY_RPC_VERSION, RPC_VERSION_MIN = COVEY_RPC_VERSION_MIN 
                RPC_FEATURE_RETAINED_STORED | RPC_FEATURE_VERDICTS | RPC_FEATURE_JOB_RESULTS |              \
                RPC_FEATURE_JOB_KEYS | RPC_FEATURE_FORMAT_2 | RPC_FEATURE_RIGHTS | RPC_FEATURE_SLICES |     \
                RPC_FEATURE_RETAINED_SNAPSHOT | RPC_FEATURE_FORMAT_3 | RPC_FEATURE_CLIENT_ATTRS |           \
-               RPC_FEATURE_HISTORIES | RPC_FEATURE_WILL_QUERIES                                            \
+               RPC_FEATURE_HISTORIES | RPC_FEATURE_WILL_QUERIES | RPC_FEATURE_STORED_REPLAYS               \
          : 0)
 
 static inline bool rpc_features_have_0_4(uint64_t features)

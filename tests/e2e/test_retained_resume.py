@@ -111,11 +111,14 @@ class ThreeNodes(RetainedCase):
         self.check_marker_and_unsubscribe(nodes[1])
         for reader in readers[::2]:
             reader.client.close()
+        steady = [Reader(self, nodes[1], f"steady{n}", 2) for n in range(12)]     # their edge has seen the SUBSCRIBE
+        for reader in steady:
+            reader.read(100)
         nodes[0].kill()
         nodes.await_state("degraded")
         for reader in readers[::2]:
             reader.resume(nodes[1], after_fault=True)
-        for reader in readers:
+        for reader in readers + steady:
             reader.read(300)
             self.assertEqual(reader.read_to_marker(), TOPICS, reader.name)
 
