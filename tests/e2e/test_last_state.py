@@ -5,7 +5,7 @@ import time
 
 import netns
 from cluster import Cluster
-from harness import Node, Raw, until, wire
+from harness import LAST_RELEASE, Node, Raw, released, until, wire
 from partitions import STORED, PartitionCase
 from test_rules_presence import PRESENCE
 
@@ -103,3 +103,18 @@ class LastState(PartitionCase):
         until(lambda: not {f"state/{name}" for name in GONE} & set(alone.wrong()), 20, "the node that is alone publishes its wills")
         nodes.mend(2)
         self.judge(nodes)
+
+    def test_a_node_of_the_last_release_gets_no_frame_that_it_does_not_know(self) -> None:
+        self.needs_covey()
+        nodes = self.cluster(3, start=False)
+        nodes[0].program = released(LAST_RELEASE)
+        nodes.start()
+        watcher = self.connected(nodes[0], timeout=30)
+        devices = [self.announced(nodes[1], name) for name in GONE]
+        watcher.subscribe("state/+")
+        self.assertEqual([watcher.recv_publish().payload for _ in GONE], [b"online"] * len(GONE))
+        self.assertEqual(nodes[2].stop(), 0)        # after a change of a link, a node asks before each will
+        for device in devices:
+            device.close()
+            self.assertEqual(watcher.recv_publish().payload, b"offline")
+        self.assertNotIn("malformed", nodes[0].log())

@@ -42,13 +42,14 @@ static struct actor *device_actor(struct stage *s, const struct device *d, uint3
 static void fleet_init(struct fleet *f, struct stage *s)
 {
     *f = (struct fleet){.stage = s};
+    const bool has_clean_watchers = world_chance(s->world, 50); /* else wills go only through the outbox */
     for (uint32_t i = 0; i < DEVICES; i++) {
         struct device *d = &f->devices[i];
         snprintf(d->topic, sizeof d->topic, "d%u", i);
         for (uint32_t k = 0; k < 2; k++) {
             char id[16];
             snprintf(id, sizeof id, "w%u-%u", i, k);
-            d->watchers[k] = k ? actor_new_local(s, id) : actor_new(s, id);
+            d->watchers[k] = k && has_clean_watchers ? actor_new_local(s, id) : actor_new(s, id);
             actor_connect(d->watchers[k], k, true);
             actor_subscribe(d->watchers[k], d->topic, 1);
         }

@@ -187,7 +187,7 @@ static void it_comes_before_what_follows(struct stage *s)
     watcher->is_local = world_chance(s->world, 50);
     actor_connect(watcher, 2, true);
     actor_subscribe(watcher, "lamp/state", 1);
-    s->world->slow_ms[0][2] = 30;
+    s->world->slow_ms[0][2] = watcher->is_local ? 70 : 30; /* within what a takeover waits for each */
     for (uint32_t i = 1; i <= HOPS; i++) {
         struct actor *lamp = lamps[i % 2];
         lamp->will_topic = "lamp/state"; /* it says 0 */
