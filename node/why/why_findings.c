@@ -143,8 +143,12 @@ static void of_client(struct why_case *w)
     if (json_int(c, "queued", 0)) {
         number_text(a, c, "queued");
         number_text(b, c, "queue_max");
-        why_find(w, "note", "QUEUED", WHY_PARAMS("count", a, "max", b),
-                 "%s messages wait in its queue, of at most %s.", a, b);
+        if (json_int(c, "queue_max", 0))
+            why_find(w, "note", "QUEUED", WHY_PARAMS("count", a, "max", b),
+                     "%s messages wait in its queue, of at most %s.", a, b);
+        else
+            why_find(w, "note", "QUEUED", WHY_PARAMS("count", a, "max", b), "%s messages wait in its queue.",
+                     a);
     }
     if (json_bool(c, "moving", false))
         why_find(w, "note", "MOVING", NULL, "Its session is on its way between two nodes.");

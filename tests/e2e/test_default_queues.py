@@ -32,7 +32,7 @@ class DefaultQueues(PartitionCase):
             client.subscribe("t", 1)
         for qos in (1, 2):
             self.burst(node, qos=qos)
-            self.assertNotIn("is full", node.ask("why", "client", "backend"))
+            self.assertNotRegex(node.ask("why", "client", "backend"), "is full|of at most")
             for client in subscribers:
                 self.check_gets(client)
 
