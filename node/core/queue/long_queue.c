@@ -35,7 +35,9 @@ static uint64_t last_taken_ms(const struct session *s)
 {
     const uint64_t now_ms = s->shard->wall_ms;
     const struct slot *last = s->q->inflight ? sendq_find(s->q, s->q->sent - 1) : NULL;
-    return last && last->sent_at ? now_ms - slot_age_ms(last, now_ms) : now_ms;
+    if (last && last->sent_at)
+        return now_ms - slot_age_ms(last, now_ms);
+    return s->conn ? now_ms : 0;
 }
 
 /* The session's entry as it would be now, whether it has one or not. */
@@ -46,7 +48,7 @@ static struct long_queue long_queue_of(const struct session *s)
     if (q->long_at)
         l = s->shard->long_queues.v[q->long_at - 1];
     if (l.sent != q->sent)
-        l.taken_ms = q->long_at ? s->shard->wall_ms : last_taken_ms(s);
+        l.taken_ms = q->long_at && s->conn ? s->shard->wall_ms : last_taken_ms(s);
     l.sent = q->sent;
     if (q->queued <= s->shard->settings->queue_len_max)
         l.base_bytes = q->queued_bytes;
@@ -66,8 +68,7 @@ static uint64_t idle_ms_of(const struct session *s, const struct long_queue *l)
         return 0;
     const uint64_t served_ms = s->partition ? ms_since(session_partition(s)->opened_ms, sh->now_ms)
                                             : ms_since(sh->node->conf.boot_wall_ms, sh->wall_ms);
-    const uint64_t idle_ms =
-        ms_since(s->conn && l->taken_ms > s->since_ms ? l->taken_ms : s->since_ms, sh->wall_ms);
+    const uint64_t idle_ms = ms_since(l->taken_ms > s->since_ms ? l->taken_ms : s->since_ms, sh->wall_ms);
     return idle_ms < served_ms ? idle_ms : served_ms;
 }
 

@@ -208,6 +208,23 @@ static void a_stuck_client_meets_the_limit_until_it_acknowledges(void **state)
     client_lose(&c);
 }
 
+static void messages_that_wait_for_a_subscription_outlast_an_old_connection(void **state)
+{
+    struct broker *b = *state;
+    struct client c, p;
+    subscribe(b, &c, &keeper, "t/1");
+    broker_wait(b, 60ull * MINUTE_MS);
+    assert_int_equal(burst(b, "t/1", WINDOW + LIMIT), 0);
+    open_sender(b, &p, &sender);
+    client_publish(&p, QOS1 | RETAIN, 1, "t/2", "x");
+    client_subscribe(&c, 2, "t/2", 1); /* it waits for the commit of that retained message */
+    client_publish(&p, QOS1, 2, "t/2", "x");
+    client_lose(&c);
+    client_lose(&p);
+    assert_int_equal(broker_count(b, C_DROPPED_QUEUE_FULL), 0);
+    assert_int_equal(burst(b, "t/1", 5), 0);
+}
+
 static void qos_0_makes_no_queue_long(void **state)
 {
     struct broker *b = *state;
@@ -317,6 +334,7 @@ int main(void)
         TEST(an_offline_session_grows_for_15_minutes_and_keeps_that),
         TEST(the_time_in_which_the_node_is_down_does_not_count),
         TEST(a_stuck_client_meets_the_limit_until_it_acknowledges),
+        TEST(messages_that_wait_for_a_subscription_outlast_an_old_connection),
         TEST(qos_0_makes_no_queue_long),
         TEST(a_warning_comes_before_the_alarm_for_bytes),
         TEST(the_longest_queue_stops_first_also_after_a_restart),
