@@ -27,6 +27,7 @@ def judge(events: list[Event]) -> Judgement:
     RetainedMessages(facts, result).judge()
     Progress(facts, result).judge()
     Wills(facts, result).judge(sessions.was_local)
+    Wills(facts, result).judge_states()
     result.breaches += [Breach("unrest", e.time, f"node{e.node}" if e.node else "", e.text) for e in facts.events if isinstance(e, Unrest)]
     result.breaches.sort(key=lambda b: b.time)
     return result

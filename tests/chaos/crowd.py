@@ -4,6 +4,7 @@
     c/PUBLISHER/QOS     numbered messages of one publisher
     r/QOS/N             retained ones, a new topic every few messages, so that the last one of each is of another moment
     w/CLIENT            wills
+    p/DEVICE            whether it is online, see presence.py
     d/PUBLISHER/QOS     delayed ones
     q/PUBLISHER/QOS     ones that a rule sends to a server
 """
@@ -15,6 +16,7 @@ from typing import Callable
 import wire
 from client import Client, Plan
 from features import Features
+from presence import PRESENCE, Device, Watcher
 from readers import Reader
 from transcript import DELAYED, RECORDED, REQUESTED, Event
 
@@ -33,6 +35,7 @@ class Role:
     away_seconds: tuple[float, float] = (0.0, 0.0)
     topics: dict[str, tuple[int, bool]] = field(default_factory=dict)
     rate: float = 6.0
+    kind: type[Client] = Client
 
 
 def roles(every: tuple[int, ...]) -> list[Role]:
@@ -97,6 +100,13 @@ def readers(every: tuple[int, ...]) -> list[Role]:
             Role(Plan("read-short-away", every, clean=True, history="short"), (1.0, 2.0), (4.0, 6.0))]
 
 
+def devices(every: tuple[int, ...]) -> list[Role]:
+    """Most stay until their node fails them: a later connection would correct a wrong state by itself."""
+    return [*(Role(Plan(f"device{n}", every, (wire.V5, wire.V311)[n % 2], clean=n % 3 > 0), (1.0, 4.0) if n < 6 else None, kind=Device)
+              for n in range(15)),
+            Role(Plan("sub-presence", every, filters={PRESENCE + "#": 1}), kind=Watcher)]
+
+
 class Actor:
     """One client that lives its role."""
 
@@ -159,9 +169,9 @@ class Crowd:
     def __init__(self, addresses: dict[int, str], seed: int, record: Callable[[Event], None], started_at: float,
                  payload_bytes: int, features: Features | None) -> None:
         self.actors = []
-        for role in roles(tuple(addresses)) + workers(tuple(addresses)) + readers(tuple(addresses)):
+        for role in roles(tuple(addresses)) + workers(tuple(addresses)) + readers(tuple(addresses)) + devices(tuple(addresses)):
             role.plan.payload_bytes, role.plan.features = payload_bytes, features
-            client = (Reader if role.plan.history else Client)(role.plan, addresses, record)
+            client = (Reader if role.plan.history else role.kind)(role.plan, addresses, record)
             client.started_at = started_at
             self.actors.append(Actor(role, client, seed))
         self.loop = asyncio.get_running_loop()

@@ -12,7 +12,7 @@ from world import FAKETIME, MQTT_PORT, ROOT, SUBNET
 TENANT = "tenant"
 MOUNTPOINT = f"{TENANT}/"
 LOGIN = {"username": "device", "password": b"c/"}      # the plugin allows the topics that begin with the password
-ACL = "".join(f"allow address {SUBNET}.1 all {first}/#\n" for first in "rwdq")
+ACL = "".join(f"allow address {SUBNET}.1 all {first}/#\n" for first in "rwdqp")
 
 
 class Features:

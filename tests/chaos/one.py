@@ -14,6 +14,7 @@ import time
 from typing import Any, Callable
 
 import faults
+import presence
 import readers
 import server
 import transcript
@@ -23,6 +24,7 @@ from crowd import Crowd
 from facts import Facts
 from features import MOUNTPOINT, Features
 from rules_stored import arrivals, is_stored
+from rules_wills import untrue_states
 from world import World, each
 
 START_SECONDS_MAX, HEAL_SECONDS_MAX, REST_SECONDS_MAX = 20.0, 40.0, 30.0
@@ -110,6 +112,7 @@ class Run:
         await faults.Faults(self.world, self.note_fault).carry_out(self.steps)
         await asyncio.sleep(0.3)
         await self.heal(crowd)
+        await self.look_at_states(crowd)
         if self.seed % 2 == 0:
             await self.restart_at_rest(crowd)
         crowd.stop()
@@ -133,6 +136,15 @@ class Run:
                          "quiet after the last message")
         await self.until(crowd.have_read, REST_SECONDS_MAX, "all readers at the end of their history")
         await self.until(self.is_nothing_left, 5, lambda: "nothing that waits any more: " + ", ".join(self.left))
+
+    async def look_at_states(self, crowd: Crowd) -> None:
+        """A device that is closed for a late will needs a moment to announce itself. The checker names what stays untrue."""
+        end = time.monotonic() + REST_SECONDS_MAX
+        while True:
+            states = await presence.last_states([actor.client for actor in crowd.actors])
+            if not untrue_states([*self.events, *states]) or time.monotonic() > end:
+                self.events += states
+                return
 
     async def await_stored(self, crowd: Crowd) -> None:
         """Delayed messages and requests take their time. The checker names those that do not come."""

@@ -37,6 +37,7 @@ BREACHES = {
     "present": "CONNACK told of a session that could not be there",
     "retained": "nodes have another retained message than the last one",
     "will": "a will did not come, or came although it was not due",
+    "state": "the last state that was published for a device is not true",
     "refused": "a message was refused, or a connection ended, without a reason that the documents name",
     "progress": "a persistent client of a healthy node waited for 15 s, though a healthy majority existed",
     "unrest": "the cluster did not come to rest",

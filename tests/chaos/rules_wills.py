@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The will of a clean session comes when it is due, and only then. No I/O."""
+"""The will of a clean session comes when it is due, and only then. A device's last state is true. No I/O."""
 from collections.abc import Callable
 
 from facts import FOREVER, LOG_SECONDS, Session
-from transcript import Connecting, Ended, Got, Willing
+from transcript import Connecting, Ended, Event, Got, LastState, Serving, Willing
 from rules import KEPT_SECONDS, STORE_SECONDS, Rules
 
 WILL_SECONDS = 1.5          # within which a will comes when nothing is in its way
@@ -19,7 +19,18 @@ def client_of(will: tuple[str, int]) -> tuple[str, int]:
     return topic.removeprefix("w/"), number
 
 
+def untrue_states(events: list[Event]) -> list[LastState]:
+    """A subscriber that may have had a local session may get messages out of order, so then only retained states count."""
+    had_local_sessions = any(isinstance(e, Serving) for e in events)
+    return [e for e in events if isinstance(e, LastState) and e.shows_online != e.is_connected and (e.node or not had_local_sessions)]
+
+
 class Wills(Rules):
+    def judge_states(self) -> None:
+        for state in untrue_states(self.facts.events):
+            where = f"in the retained messages of node {state.node}" if state.node else "at a persistent subscriber"
+            self._breach("state", state.time, state.device, f"wrongly shows as {'online' if state.shows_online else 'offline'} {where}")
+
     def judge(self, was_local: Callable[[str, float, float], bool]) -> None:
         """was_local: whether a client had a local session at some time from a start to an end, and so may miss a will."""
         due: dict[tuple[str, int], Ended] = {}

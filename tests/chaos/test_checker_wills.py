@@ -3,7 +3,7 @@
 import unittest
 
 from checker import judge
-from transcript import Ended, Event, Got, Subscribed, Subscribing, Verdict, Willing
+from transcript import Ended, Event, Got, LastState, Serving, Subscribed, Subscribing, Verdict, Willing
 from trials import came, fault
 
 
@@ -24,6 +24,18 @@ def after_goodbye(*times: float) -> list[Event]:
     return [*came(0, "sub", 1, 1, False), Subscribing(0.1, "sub", 1, "w/#", 1), Subscribed(0.2, "sub", 1, "w/#", 1),
             *willing(1, 3, "client"), *(Verdict(0, node, node, "up") for node in (1, 2, 3)),
             *(Got(time, "sub", 1, 1, "w/willing", 1, 1, False, False) for time in times)]
+
+
+class LastStates(unittest.TestCase):
+    def test_a_state_must_be_true_at_each_node_and_at_the_subscriber(self) -> None:
+        def kinds(*events: Event) -> list[str]:
+            return [breach.kind for breach in judge([*after_goodbye(), *events]).breaches]
+
+        for node in (0, 2):
+            for is_connected in (False, True):
+                self.assertEqual(kinds(LastState(9, "device", node, is_connected, is_connected)), [])
+                self.assertEqual(kinds(LastState(9, "device", node, is_connected, not is_connected)), ["state"])
+        self.assertEqual(kinds(Serving(5, 3, True), LastState(9, "device", 2, True, False)), ["state"])
 
 
 class WillNotStored(unittest.TestCase):

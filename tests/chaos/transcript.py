@@ -193,6 +193,16 @@ class Retained(Event):
 
 
 @dataclass(frozen=True, slots=True)
+class LastState(Event):
+    """Whether a device is connected at the end, and whether it shows as online. node: in its retained messages; 0: at a persistent
+    subscriber."""
+    device: str
+    node: int
+    is_connected: bool
+    shows_online: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Unrest(Event):
     """Something that is not at rest at the end, or not as it should be."""
     node: int
