@@ -50,6 +50,7 @@ SCRIPTS = {
     "operator": ("asan", [], "three nodes under traffic while rows, users, settings and members change"),
     "edge": ("asan", ["--edge", "few"], "some of the conformance tests through the edge of replicated sessions"),
     "chaos": ("release", [], "three nodes and all kinds of clients while nodes, links, disks and clocks fail"),
+    "fleet": ("release", [], "a day of devices and their back end, on three nodes with the default limits and timeouts"),
     "browser": ("asan", [], "the dashboard in a browser"),
     "mutants": ("sim", ["--some"], "deliberate bugs that the simulators have to find: one for each, or those of -k"),
     "model": ("release", [], "the models of replicated sessions, checked by spin"),
@@ -79,6 +80,7 @@ MORE_SCRIPTS = {
     "all-lint": ("asan", ["--all"], "lint on all files, with the path analyzer of clang-tidy"),
     "fuzzing": ("fuzz", [], "every fuzz target under libFuzzer, for half a minute"),
     "chaos-series": ("release", ["--long"], "chaos runs with all faults, with five nodes, and with faults of a minute"),
+    "fleet-series": ("release", ["--seed", "2", "--runs", "4", "--rounds", "3", "-j", "2"], "longer days of a fleet, with more seeds"),
     "models": ("release", ["--long"], "the models with all their variants"),
 }
 SUITES = {"quick": "unit tests, tidy and a smoke test: one build, no root",
@@ -89,14 +91,14 @@ SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke"
                "programs": "e2e/build-programs", "operator-races": "operator/run", "operator-series": "operator/run",
                "image": "deploy/run", "models": "model/run", "edge": "conformance/run", "edges": "conformance/run",
                "all-mutants": "sim/mutants/run", "pictures": "browser/run", "all-lint": "lint/run",
-               "fuzzing": "fuzz/run", "chaos-series": "chaos/run"}
+               "fuzzing": "fuzz/run", "chaos-series": "chaos/run", "fleet-series": "fleet/run"}
 # Stages, each of rows, each of parts. "c" stands for all kinds of C tests.
 WHOLE = [[("tidy", "lint", "model"), ("c", "tsan", "seeds", "mutants", "programs")],
          [("e2e",), ("deploy", "browser")],
-         [("operator", "chaos"), ("conformance", "races", "edge")]]
+         [("operator", "chaos"), ("conformance", "races", "edge"), ("fleet",)]]
 LONG_RUN = [[("build", "programs", "image", "series"), ("models", "all-mutants", "fuzzing", "all-lint")],
             [("costly", "kills", "sizes", "hostile", "workers", "cluster-races", "edges", "features", "moving", "chaos-series",
-              "operator-series", "operator-races", "pictures")]]
+              "fleet-series", "operator-series", "operator-races", "pictures")]]
 # C tests that have threads run under ThreadSanitizer as well.
 TSAN_KINDS = ("unit", "io")
 # ctest has the tests long/... only in this configuration.
