@@ -92,11 +92,11 @@ class Day:
         await self.check()
 
     async def spread(self) -> None:
-        """Half of the devices reboot, so that HAProxy gives the last victim its share again. So do those with a wrong state, which
-        would otherwise be blamed on the next fault too."""
+        """Half of the devices reboot, so that HAProxy gives the last victim its share again. After a finding all do, or a wrong
+        state would be blamed on the next fault too."""
         await require(self.site.unbalanced)
         for device in self.fleet.devices:
-            if self.dice.random() < 0.5 or (self.findings and not self.fleet.back_end.states.get(device.name)):
+            if self.dice.random() < 0.5 or self.findings:
                 device.switch_on()
         await require(self.fleet.unanswered)
 
