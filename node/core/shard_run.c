@@ -353,6 +353,7 @@ void shard_settings_set(struct shard *sh, const struct settings *settings)
     if (before->hides_sys != settings->hides_sys || may_have_dead_letters || tenants_may_differ)
         gate_renew(sh);
     TELL(sh, settings, .before = before);
+    long_queues_on_settings(sh, before);
     if (attrs_differ)
         reviews_on_attrs(sh);
     histories_tick(sh);

@@ -34,7 +34,8 @@ static const struct alarm_help queue_alarms[] = {
             "Queues",
             "queue_capped/CLIENTID",
             LEVEL_HINT,
-            "A connected client has lost messages in the last minute, because `mqtt.max_mqueue_len` is set.",
+            "A client that is connected, or was within 15 minutes, has lost messages in the last minute, "
+            "because `mqtt.max_mqueue_len` is set.",
             "Unless that is meant, remove the key from the file, or run `covey ctl config unset "
             "mqtt.max_mqueue_len`. The default does not limit such a client.",
         },

@@ -57,10 +57,8 @@ bool __attribute__((noinline)) deliver_features_refuse(struct publication *p, st
 static void client_drop_note(struct session *s, enum queue_limit limit)
 {
     if (long_queue_is_active(s)) {
-        if (limit != QUEUE_LIMIT_LEN)
-            queue_alarm_raise(s, QUEUE_ALARM_FULL, limit, QUEUE_DROP_ALARM_MS);
-        else if (s->conn)
-            queue_alarm_raise(s, QUEUE_ALARM_CAPPED, limit, QUEUE_DROP_ALARM_MS);
+        queue_alarm_raise(s, limit == QUEUE_LIMIT_LEN ? QUEUE_ALARM_CAPPED : QUEUE_ALARM_FULL, limit,
+                          QUEUE_DROP_ALARM_MS);
     } else if (!s->conn && session_is_persistent(s)) {
         s->is_dormant = 1;
         persist_session(s);

@@ -11,6 +11,7 @@ enum {
     QUEUE_ACTIVE_MS = 15 * 60 * 1000,
     QUEUE_TAKING_MS = 30000, /* a connected client that has taken nothing for so long is idle */
     QUEUE_VISITS_A_TICK = 500,
+    QUEUE_SEARCHES_A_TICK = 10000,
     QUEUE_WARNING_MS = 3000, /* a warning outlasts the next visit by so much */
 };
 
@@ -197,9 +198,21 @@ static void long_queue_warn(const struct session *s, const struct long_queue *l)
         queue_alarm_raise(s, QUEUE_ALARM_FILLING, limit_of_pool(l->pool), duration_ms);
 }
 
+void long_queues_on_settings(struct shard *sh, const struct settings *before)
+{
+    if (before->is_queue_len_soft != sh->settings->is_queue_len_soft ||
+        before->queue_bytes_max != sh->settings->queue_bytes_max)
+        sh->long_queues.unsearched = sh->session_slots.n;
+}
+
 void long_queues_tick(struct shard *sh)
 {
     struct long_queues *all = &sh->long_queues;
+    for (unsigned i = 0; i < QUEUE_SEARCHES_A_TICK && all->unsearched; i++) {
+        struct session *s = slotmap_at(&sh->session_slots, --all->unsearched);
+        if (s)
+            long_queue_on_loaded(s);
+    }
     if (all->visit_at >= all->n)
         all->visit_at = 0;
     for (unsigned i = 0; i < QUEUE_VISITS_A_TICK && all->visit_at < all->n; i++) {

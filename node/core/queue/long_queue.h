@@ -16,6 +16,7 @@
 #include <stddef.h>
 
 struct session;
+struct settings;
 struct shard;
 
 /* The session must have a queue, here and below. */
@@ -34,6 +35,8 @@ void long_queue_on_loaded(struct session *s);
 /* The session's queue is about to be freed. */
 void long_queue_forget(struct session *s);
 
+/* Other limits may make queues long that get no further message. The next ticks find them. */
+void long_queues_on_settings(struct shard *sh, const struct settings *before);
 /* Gives back what queues have used of the budget, and warns of those that fill up. */
 void long_queues_tick(struct shard *sh);
 

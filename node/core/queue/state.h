@@ -23,6 +23,8 @@ struct long_queues {
     struct long_queue *v;
     uint32_t n, cap;
     uint32_t visit_at; /* the next one that a tick looks at */
+    uint32_t
+        unsearched; /* so many of the shard's session_slots were not looked at since the limits changed */
     struct queue_budget budgets[QUEUE_POOLS];
 };
 
@@ -37,7 +39,7 @@ enum queue_limit {
 enum queue_alarm_kind {
     QUEUE_ALARM_FILLING, /* an active session has used half of what it may */
     QUEUE_ALARM_FULL,    /* an active session has lost a message */
-    QUEUE_ALARM_CAPPED,  /* a connected session has lost one to a length that the operator has set */
+    QUEUE_ALARM_CAPPED,  /* it has lost one to a length that the operator has set */
     QUEUE_ALARM_KINDS,
 };
 enum { QUEUE_ALARMS_MAX = 8 }; /* of one kind */

@@ -157,7 +157,7 @@ static void a_length_that_is_set_holds_for_all(void **state)
     subscribe_and_leave(b, "keeper", "t/2");
     assert_int_equal(burst(b, "t/1", WINDOW + LIMIT + 7), 7);
     assert_int_equal(burst(b, "t/2", LIMIT + 3), 3);
-    assert_string_equal(alarms(b), "capped visitor len 7;");
+    assert_string_equal(alarms(b), "capped visitor len 7;capped keeper len 3;");
     client_lose(&c);
 }
 
@@ -252,6 +252,22 @@ static void a_warning_comes_before_the_alarm_for_bytes(void **state)
     assert_string_equal(alarms(b), "");
 }
 
+static void other_limits_find_a_queue_that_gets_no_message(void **state)
+{
+    static struct settings next;
+    struct broker *b = *state;
+    next = b->settings;
+    next.queue_bytes_max = 100ull * MESSAGE_BYTES;
+    b->settings.is_queue_len_soft = false;
+    b->settings.queue_len_max = 0;
+    subscribe_and_leave(b, "keeper", "t/1");
+    burst(b, "t/1", 60);
+    assert_string_equal(alarms(b), "");
+    shard_settings_set(b->sh, &next);
+    assert_string_equal(alarms(b), "filling keeper bytes 60;");
+    assert_int_not_equal(b->node->queue_excess_bytes[QUEUE_POOL_LOCAL_STORE], 0);
+}
+
 static void the_longest_queue_stops_first_also_after_a_restart(void **state)
 {
     struct broker *b = *state;
@@ -337,6 +353,7 @@ int main(void)
         TEST(messages_that_wait_for_a_subscription_outlast_an_old_connection),
         TEST(qos_0_makes_no_queue_long),
         TEST(a_warning_comes_before_the_alarm_for_bytes),
+        TEST(other_limits_find_a_queue_that_gets_no_message),
         TEST(the_longest_queue_stops_first_also_after_a_restart),
         TEST(an_offline_fleet_stays_within_the_bound_and_leaves_room_for_others),
         TEST(offline_sessions_leave_the_space_of_histories_alone),
