@@ -44,7 +44,7 @@ static inline __attribute__((always_inline)) bool dispatch(struct conn *c, uint8
             return conn_fault(c, &fault);
         return on_connect(c, body, f->body_n);
     }
-    if (!frame_check(f->first, c->version, &fault))
+    if (f->first != PACKET_PUBACK << 4 && !frame_check(f->first, c->version, &fault))
         return conn_fault(c, &fault);
     switch ((enum packet_type)(f->first >> 4)) {
     case PACKET_PUBACK:
@@ -109,15 +109,16 @@ static inline __attribute__((always_inline)) enum frame_status next_frame(struct
 
 /* Gives the whole packet at p the shortest Remaining Length, because subscribers and leaders may get its
  * bytes as they are. Returns how much later the packet begins now, or 0 if the connection is closing. */
-static size_t __attribute__((cold, noinline)) header_shorten(struct conn *c, uint8_t *p, struct frame f)
+static size_t __attribute__((cold, noinline)) header_shorten(struct conn *c, uint8_t *p, struct frame *f)
 {
-    if ((c->version ? c->version : decode_connect_version(p + f.header_n, f.body_n)) == MQTT_V5) {
+    if ((c->version ? c->version : decode_connect_version(p + f->header_n, f->body_n)) == MQTT_V5) {
         conn_fail(c, RC_MALFORMED_PACKET, bad_length);
         return 0;
     }
-    const size_t spare = f.header_n - 1u - varint_size(f.body_n);
-    p[spare] = f.first;
-    varint_put(p + spare + 1, f.body_n);
+    const size_t spare = f->header_n - 1u - varint_size(f->body_n);
+    p[spare] = f->first;
+    varint_put(p + spare + 1, f->body_n);
+    f->header_n = (uint8_t)(f->header_n - spare);
     return spare;
 }
 
@@ -140,8 +141,10 @@ static inline __attribute__((always_inline)) size_t feed(struct conn *c, uint8_t
         if (next_frame(c, buf + at, n - at, &f) != FRAME_OK || n - at < (size_t)f.header_n + f.body_n)
             break;
         if (unlikely(frame_is_overlong(buf + at, &f))) {
-            at += header_shorten(c, buf + at, f);
-            continue;
+            const size_t spare = header_shorten(c, buf + at, &f);
+            if (!spare)
+                break;
+            at += spare;
         }
         if (unlikely(waits_for_imports(c, &f))) {
             conn_congest(c);
