@@ -2,9 +2,9 @@
 """With default limits, a client that is connected, or was a moment ago, loses no message to the length of its queue."""
 import unittest
 
-from harness import Node, Raw, until, wire
+from harness import Node, Raw, series_size, until, wire
 from mqttlib import V311
-from partitions import PartitionCase
+from partitions import STORED, PartitionCase
 
 BURST = 3000
 
@@ -74,6 +74,32 @@ class DefaultQueues(PartitionCase):
         self.assertNotEqual(health.returncode, 0)
         self.assertIn("storage.map_size", health.stdout)
         self.assertNotIn("store_nearly_full", health.stdout)
+
+    def test_a_fleet_that_goes_offline_under_a_broadcast_stays_within_the_bound(self) -> None:
+        """Each of three leaders may give offline sessions an eighth of its store, and counts 235 bytes or more for a message."""
+        fleet, store_bytes_each, rounds = series_size(300, 10000), 400_000, 18
+        nodes = self.replicated({"node.workers": 4, "storage.map_size": fleet * store_bytes_each})
+        self.await_spread(nodes)
+        for first in range(0, fleet, 100):
+            devices = [nodes[n % 3].client(timeout=60) for n in range(100)]
+            for n, device in enumerate(devices, first):
+                device.send(wire.connect(f"d{n}", clean=False, props_=STORED), wire.subscribe(1, [("t", 1)]))
+            for device in devices:
+                device.wait(wire.SUBACK)
+                device.close()
+        back_end = self.stored(nodes[0], "backend", keep_alive=0)
+        back_end.subscribe("t", 1)
+        for _ in range(rounds):
+            self.burst(nodes[1], 100, size=4)
+        for _ in range(rounds):
+            self.check_gets(back_end, 100)
+        excess = fleet * (100 * rounds - 1000) - sum(node.counted("messages.dropped.queue_full") for node in nodes)
+        print(f"    {fleet} queues have {excess} messages beyond their first 1,000")
+        self.assertGreater(excess, 0)
+        self.assertLessEqual(excess * 235, 3 * fleet * store_bytes_each // 8)
+        until(lambda: "queue_full/d" in nodes[0].cli("ctl", "health").stdout, 30, nodes.log)
+        self.assertNotRegex(nodes[0].cli("ctl", "health").stdout, "store_(nearly_)?full")
+        self.check_gets(self.stored(nodes[2], "d0"), 100)
 
 
 if __name__ == "__main__":
