@@ -214,6 +214,19 @@ class TestRights(PluginCase):
                 pub.publish("i/x", b"%d" % i, qos=i % 3)
             self.assertEqual([sub.recv_publish().payload for _ in range(30)], [b"%d" % i for i in range(30)])
 
+    def test_a_verdict_on_one_delivery_allows_no_other(self) -> None:
+        """The denied message is queued unchecked behind a full window, which opens while a later message is checked."""
+        node = self.with_plugins({"probe": probe("c", cache_ttl=0)})
+        client = self.connected(node, props=[(wire.RECEIVE_MAX, 1)])
+        client.subscribe("#", qos=1)
+        for n in range(10):
+            client.send(wire.publish("i/first", b"", 1, 3 * n + 1), wire.publish("w/denied", b"", 1, 3 * n + 2))
+            first = client.wait(wire.PUBLISH)
+            client.send(wire.publish("i/last", b"", 1, 3 * n + 3), wire.ack(wire.PUBACK, first.pid))
+            last = client.wait(wire.PUBLISH)
+            self.assertEqual((first.topic, last.topic), ("i/first", "i/last"))
+            client.accept(last)
+
     def test_plugin_lowers_qos_of_subscriptions(self) -> None:
         node = self.with_plugins({"probe": probe("s")})
         client = self.connected(node)

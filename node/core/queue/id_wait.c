@@ -12,11 +12,12 @@ enum {
     IDS_SKIPPED_MAX = 32, /* each of them moves all waiting messages, once in each round of ids */
 };
 
-/* The store, backlogs and readers of histories know messages by their numbers. */
+/* The store, backlogs, readers of histories and plugins' checks of deliveries know messages by their numbers.
+ */
 static bool may_renumber(const struct session *s)
 {
     return !session_is_persistent(s) && s->q->win.end == s->q->next && !s->has_shared &&
-           !conn_extra(s->conn)->readers;
+           !conn_extra(s->conn)->readers && !conn_extra(s->conn)->going;
 }
 
 bool id_wait_begin(struct session *s)

@@ -105,7 +105,11 @@ static bool waits_for_queue(const struct replay *r, struct bytes topic, const st
     const struct session *s = r->items.session;
     if (how->qos || !r->has_delivered || !s->q || !sendq_is_waiting(s->q))
         return false;
-    return !r->is_overtaken || uidset_has(&r->queued_topics, replay_topic_hash(s->shard, topic));
+    /* A message that waits for a plugin's check joins the queue at its end, so it must do that in its turn.
+     */
+    const bool is_checked = s->shard->gate.asks_reach && !r->conn->is_delegated;
+    return (!r->is_overtaken && !is_checked) ||
+           uidset_has(&r->queued_topics, replay_topic_hash(s->shard, topic));
 }
 
 void replay_on_queue_step(struct conn *c)

@@ -43,8 +43,8 @@ struct plugins_state {
     struct recall read_cache;                 /* LRU cache of read checks, by struct gate_ident and topic */
     struct deferred_packet *last;             /* the packet being processed points into this */
     struct call_pool call_pool;
-    bool has_flush_due; /* the end of this turn flushes the channels */
-    bool has_fresh;     /* a read check has just completed, and counts for one message */
+    bool has_flush_due;                   /* the end of this turn flushes the channels */
+    const struct plugin_call *fresh_call; /* a read check has just completed, and counts for one message */
     bool is_fresh_allowed;
     uint64_t fresh;          /* number of the struct gate_ident that it is for */
     struct list message_out; /* connections with newly queued messages (message_out.c) */

@@ -33,6 +33,13 @@ static void read_acl_call(struct shard *sh, struct session *s, const struct mess
     plugins_call(sh, call);
 }
 
+/* A message that is checked as it arrives may have unchecked ones before it in the queue. */
+static bool call_is_about(const struct plugin_call *call, struct bytes topic, const struct message_in *m)
+{
+    return bytes_eq(call->q.m.topic, topic) && bytes_eq(call->q.m.payload, m->payload) &&
+           call->q.m.qos == m->qos && call->q.m.retain == m->retain;
+}
+
 enum answer plugins_on_read(struct shard *sh, struct told_reach *t)
 {
     struct plugins_state *state = plugins_state(sh);
@@ -42,8 +49,9 @@ enum answer plugins_on_read(struct shard *sh, struct told_reach *t)
         return ANSWER_GO_ON;
     if (s->ident && s->ident->reached)
         return ANSWER_LATER; /* an earlier message waits for its check */
-    if (state->has_fresh && s->ident && state->fresh == s->ident->number) {
-        state->has_fresh = false;
+    if (state->fresh_call && s->ident && state->fresh == s->ident->number &&
+        call_is_about(state->fresh_call, topic, t->m)) {
+        state->fresh_call = NULL;
         return state->is_fresh_allowed ? ANSWER_GO_ON : ANSWER_REFUSED;
     }
     uint64_t hash = gate_topic_hash(sh, topic);
@@ -70,9 +78,9 @@ void read_acl_on_response(struct shard *sh, struct plugin_call *call)
     if (state->registration->read_cache_ms)
         recall_put(&state->read_cache, s->ident->number, ACL_SUBSCRIBE, gate_topic_hash(sh, topic), topic,
                    is_allowed ? ALLOWED : DENIED, sh->now_ms + state->registration->read_cache_ms);
-    state->has_fresh = true;
+    state->fresh_call = call;
     state->is_fresh_allowed = is_allowed;
     state->fresh = s->ident->number;
     session_pump(s);
-    state->has_fresh = false;
+    state->fresh_call = NULL;
 }
