@@ -58,6 +58,8 @@ class OneNode(ApiCase):
 
     def test_a_restore_and_an_import_replace_the_configured_password(self) -> None:
         node, folder = self.api_node(OPS, change=False), scratch()
+        node.stop()     # an export reads the store, where the first user arrives a moment after the first start
+        node.start()
         node.ask("data", "export", f"{folder}/export")
         done = node.cli("ctl", "backup", f"{folder}/backup")
         self.assertEqual(done.returncode, 0, done)
