@@ -253,6 +253,21 @@ static void presence_after_a_cut_and_a_restart(struct stage *s)
     fleet_judge(&f);
 }
 
+/* The cut ends around the time at which the sides take each other for dead. Each may then leave the wills to
+ * the other, and only a persistent subscriber is promised the messages of a node that counts as dead. */
+static void presence_of_devices_that_leave_during_a_cut(struct stage *s)
+{
+    struct fleet f;
+    fleet_init(&f, s);
+    for (struct device *d = f.devices; d < f.devices + DEVICES; d++)
+        d->watchers[1] = d->watchers[0];
+    home_cut(s);
+    stage_run(s, ms_between(s, 0, 2000));
+    fleet_close_old(&f);
+    stage_run(s, ms_between(s, 3000, 7000));
+    fleet_judge(&f);
+}
+
 static void presence_after_a_restart(struct stage *s)
 {
     struct fleet f;
@@ -321,6 +336,7 @@ static const struct scenario scenarios[] = {
     {"presence_after_a_short_cut", presence_after_a_short_cut, 3},
     {"presence_after_a_long_cut", presence_after_a_long_cut, 3},
     {"presence_after_a_cut_and_a_restart", presence_after_a_cut_and_a_restart, 3},
+    {"presence_of_devices_that_leave_during_a_cut", presence_of_devices_that_leave_during_a_cut, 3},
     {"presence_after_a_restart", presence_after_a_restart, 3},
     {"presence_after_a_takeover", presence_after_a_takeover, 3},
     {"presence_of_devices_that_are_gone_again", presence_of_devices_that_are_gone_again, 3},
