@@ -77,7 +77,8 @@ async def ask(node: Node, *words: str) -> str:
         reader, writer = await asyncio.open_unix_connection(os.path.join(node.data, "ctl.sock"))
         with contextlib.closing(writer):
             writer.write("".join(f"{word}\0" for word in (*words, "")).encode())
-            return (await asyncio.wait_for(reader.read(), WAIT_SECONDS_MAX)).partition(b"\n")[2].partition(b"\0")[0].decode()
+            async with asyncio.timeout(WAIT_SECONDS_MAX):       # wait_for() may swallow a cancellation
+                return (await reader.read()).partition(b"\n")[2].partition(b"\0")[0].decode()
     return ""
 
 
