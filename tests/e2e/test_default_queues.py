@@ -89,10 +89,12 @@ class DefaultQueues(PartitionCase):
                 device.close()
         back_end = self.stored(nodes[0], "backend", keep_alive=0)
         back_end.subscribe("t", 1)
-        for _ in range(rounds):
-            self.burst(nodes[1], 100, size=4)
-        for _ in range(rounds):
-            self.check_gets(back_end, 100)
+        lag = 11        # the back end reads, but its own queue is long too
+        for n in range(rounds + lag):
+            if n >= lag:
+                self.check_gets(back_end, 100)
+            if n < rounds:
+                self.burst(nodes[1], 100, size=4)
         excess = fleet * (100 * rounds - 1000) - sum(node.counted("messages.dropped.queue_full") for node in nodes)
         print(f"    {fleet} queues have {excess} messages beyond their first 1,000")
         self.assertGreater(excess, 0)
