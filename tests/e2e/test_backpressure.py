@@ -68,7 +68,7 @@ class TestKeepAlive(PartitionCase):
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 536)     # keeps the node's send buffer small
         sock.connect(("127.0.0.1", node.port))
         client = Raw(sock=sock)
-        client.connect(name, STORED, keep_alive=3, will=wire.Will("wills", name.encode(), 1))
+        client.connect(name, STORED, keep_alive=6, will=wire.Will("wills", name.encode(), 1))
         client.subscribe("image")
         return client
 
@@ -77,8 +77,10 @@ class TestKeepAlive(PartitionCase):
         node = self.replicated({"mqtt.max_packet_size": "20MB"})[0]
         watcher = self.connected(node)
         watcher.subscribe("wills", qos=1)
+        image = wire.publish("image", b"x" * 12_000_000)        # far more than the sockets hold
+        watcher.send(image[:-1])        # its upload must not use up the keep alive of the devices
         reads, pings, uploads = devices = [self.device(node, name) for name in ("reads", "pings", "uploads")]
-        watcher.publish("image", b"x" * 12_000_000)       # far more than the sockets hold
+        watcher.send(image[-1:])
         for client in devices:
             client.sock.recv(1, socket.MSG_PEEK)
         watcher.publish("image", b"x" * 300_000, qos=1)     # uses up the credit of the tunnels
