@@ -51,12 +51,12 @@ LABEL org.opencontainers.image.title="Covey" \
 COPY deploy/packages /tmp/packages
 # The program openssl is needed only while ca-certificates is installed, and the symbols files only to build packages.
 # libcurl only decodes Brotli, and Covey uses one flavour of liburcu. Equal licence texts become links to one.
-# The scripts in ssl/misc need the program openssl, and the engine loader_attic is for the tests of OpenSSL.
+# c_rehash and the scripts in ssl/misc need the program openssl, and Covey loads no engine of OpenSSL.
 RUN /tmp/packages/install runtime sinks \
     && rm -rf /tmp/packages /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/* /var/lib/dpkg/*-old \
               /var/log/apt /var/log/dpkg.log /usr/share/locale/* /usr/share/man/* \
               /usr/bin/openssl /var/lib/dpkg/info/*.symbols /usr/lib/*/libbrotlienc.so* \
-              /usr/lib/ssl/misc /usr/lib/*/engines-3/loader_attic.so \
+              /usr/lib/ssl/misc /usr/bin/c_rehash /usr/lib/*/engines-3/* \
               /usr/lib/*/liburcu.so* /usr/lib/*/liburcu-bp.so* /usr/lib/*/liburcu-cds.so* /usr/lib/*/liburcu-mb.so* \
               /usr/lib/*/liburcu-memb.so* /usr/lib/*/liburcu-signal.so* \
     && find /usr/share/doc -type f ! -name copyright -delete \
