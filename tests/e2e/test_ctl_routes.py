@@ -163,11 +163,6 @@ class ThreeNodes(Case):
         self.assertEqual(self.nodes[0].ask("slow_subs", "clear"), "ok\n")
         self.assertEqual(rows(self.nodes[0], "/slow_subscriptions"), [])
 
-    def test_a_ban_with_a_blank_at_its_end_is_refused(self) -> None:
-        done = self.nodes[0].cli("ctl", "ban", "add", "clientid", "dev1 ")
-        self.assertEqual((done.returncode, done.stdout), (1, "Not banned: has a blank or an invisible character at one end.\n"))
-        self.assertEqual([node.ask("ban", "list") for node in self.nodes], ["", "", ""])
-
 
 class CutOff(ClusterCase):
     def test_a_command_fails_if_its_node_ends_before_it_is_done(self) -> None:

@@ -32,17 +32,17 @@ class Padding(ApiCase):
                                (f"{RULES}/users", [{"username": f"b{pad}", "rules": denial("door/open")}]),
                                (f"{RULES}/clients", [{"clientid": "b", "rules": denial(f"eq {pad}door/open")}]),
                                (f"{USERS}/users", {"user_id": f"{pad}b", "password": "a secret"}),
-                               (f"{USERS}/import_users", [{"user_id": f"b{pad}", "password_hash": cheap_hash().decode()}]),
-                               ("/banned", {"as": "username", "who": f"b{pad}"}),):
+                               (f"{USERS}/import_users", [{"user_id": f"b{pad}", "password_hash": cheap_hash().decode()}])):
                 answer = node.api.post(path, body)
                 self.refused(answer, 400, "BAD_REQUEST")
                 self.assertIn(FAULT, answer.message)
             users.write_text(f'user_id,password\n"b{pad}",secret\n', encoding="utf-8")
             for words in (("acl", "add", "deny", "all", "publish", f"door/open{pad}"), ("acl", "add", "deny", "user", f"b{pad}", "all", "#"),
-                          ("devices", "add", f"b{pad}", cheap_hash().decode()), ("devices", "import", str(users)), ("ban", "add", "username", f"b{pad}"),
+                          ("devices", "add", f"b{pad}", cheap_hash().decode()), ("devices", "import", str(users)),
                           ("config", "set", "authorization.http.url", f"http://127.0.0.1:1/acl{pad}"),
                           ("config", "set", "authentication.http", json.dumps({"url": f"http://127.0.0.1:1/{pad}"}))):
                 self.assertIn(FAULT, node.ask(*words), words)
+        self.assertIn(FAULT, node.api.post("/banned", {"as": "username", "who": "b "}).message)
         self.assertEqual(node.ask("ban", "add", "clientid_re", "^odd $"), "ok\n", "a client may have such an id")
         self.assertEqual(node.ask("acl", "add", "deny", "user", "b c", "publish", "door/wide open"), "ok\n")
 

@@ -112,6 +112,12 @@ static bool until_read(struct api_call *c, uint64_t *ms)
     return !why;
 }
 
+/* A blank in a form was probably pasted by mistake. At a shell it takes quotes, and so is meant. */
+static bool has_stray_blank(const struct api_call *c, struct bytes who)
+{
+    return who.n && (who.p[0] == ' ' || who.p[who.n - 1] == ' ') && strcmp(c->who.name, API_WHO_CTL) != 0;
+}
+
 static void add(struct api_call *c)
 {
     struct act_ban a = {.ban = {.who = json_bytes(c->body, "who"),
@@ -121,7 +127,7 @@ static void add(struct api_call *c)
         a.ban.by = bytes_str(c->who.name);
     if (!ban_as_parse(&a.ban.as, json_str(c->body, "as")) || !until_read(c, &a.ban.until_ms))
         return; /* as was checked by the shape */
-    if (has_padding(a.ban.who)) {
+    if (has_stray_blank(c, a.ban.who)) {
         api_fail(c, 400, "BAD_REQUEST", "who: %s", PADDING_FAULT);
         return;
     }
