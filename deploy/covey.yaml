@@ -658,6 +658,18 @@ mqtt:
   # Example: false
   #disconnect_stuck_workers: auto
 
+  # How often workers may send a normal DISCONNECT while they hold a job, before each further one
+  # counts as a failure of that job. Set it to 0 if workers answer a bad job with a normal
+  # DISCONNECT, the only kind in MQTT 3.
+  # Value: a number from 0 to 255 (reload)
+  # Example: 0
+  #ignored_worker_disconnects: 10
+
+  # Publish the will of a banned client, if the ACL allows it. Switch it on if wills mark your
+  # devices as offline.
+  # Value: true or false (reload)
+  #publish_banned_wills: false
+
   # Messages that may wait for one bridge; Covey drops new ones while there are so many. Raise it
   # when a bridge must outlast longer outages.
   # Value: a number from 1 to 1000000000, or 0 or infinity for no limit (reload)
@@ -1233,6 +1245,17 @@ limits:
     # Value: a size from 1B to 64TB, or infinity (reload)
     # Example: 1GB
     #max_backlog_bytes: infinity
+
+    # The backlogs of a user without a tenant count for its max_queued_bytes, unless its
+    # max_backlog_bytes is set. Switch it on to have one limit for all messages that wait for a
+    # user.
+    # Value: true or false (reload)
+    #backlogs_count_as_queues: false
+
+    # A backlog that collects jobs without members counts for the max_subscriptions of its user.
+    # Switch it off if workers go through many filters, one after the other.
+    # Value: true or false (reload)
+    #backlogs_count_as_subscriptions: true
 
     # User names to which limits.user does not apply. Name your own services, which need more than a
     # device.

@@ -70,9 +70,9 @@ static enum err store_start(struct parts *p)
         e = ERR_CORRUPT;
     p->boot.epoch = p->restart.how.epoch_above;
     if (e == OK)
-        e = boot_load(&p->boot, p->store, p->log);
-    if (e == OK)
         migration_run(p->conf, p->store, p->log);
+    if (e == OK)
+        e = boot_load(&p->boot, p->store, p->log);
     if (e == OK)
         e = registry_start(p->registry, p->store, p->acl_file);
     p->is_damaged = e == ERR_CORRUPT;

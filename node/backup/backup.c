@@ -6,6 +6,7 @@
 #include "node/damage/damage.h"
 #include "node/admin/peers.h"
 #include "node/admin/secrets/export_secrets.h"
+#include "node/admin/settings/setting_table.h"
 #include "node/backup/backup_conf.h"
 #include "node/backup/missing_access.h"
 #include "node/backup/origin.h"
@@ -188,7 +189,10 @@ static void origin_add(struct backup *b)
     json_put(b->lacks, "missing_secrets", holders);
     if (takes_blobs(b))
         dump_entry_add(&b->entries, BACKUP_HAS_BLOBS, bytes_of(NULL, 0), bytes_of(NULL, 0));
-    backup_origin_add(&b->entries, &(struct backup_origin){b->started_ms, n, bytes_str(name), b->lacks});
+    json_t *defaults = setting_defaults(b->env->stored_settings);
+    backup_origin_add(&b->entries, &(struct backup_origin){b->started_ms, n, bytes_str(name), b->lacks,
+                                                           defaults, COVEY_VERSION});
+    json_decref(defaults);
 }
 
 /* ---- the order of the steps ---- */

@@ -98,6 +98,7 @@ json_t *backup_dir_row(const struct backup_dir *d, const char *name)
                            backup_origin_read(&o, entry);
     json_t *row = is_backup ? row_of_origin(d->node, name, &o, size) : NULL;
     json_decref(o.lacks);
+    json_decref(o.defaults);
     dump_close(&in);
     return row;
 }

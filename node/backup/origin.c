@@ -12,7 +12,10 @@ void backup_origin_add(struct text *out, const struct backup_origin *o)
     be32_put(be64_put(head, o->started_ms), o->nodes_n);
     text_append(&rest, o->name);
     size_t n;
-    char *json = json_text(o->lacks, &n);
+    json_t *said = json_pack("{ss sO*}", "release", o->release, "defaults", o->defaults);
+    json_object_update(said, o->lacks);
+    char *json = json_text(said, &n);
+    json_decref(said);
     text_printf(&rest, "%c%s", 0, json);
     free(json);
     dump_entry_add(out, DUMP_ORIGIN, bytes_of(head, sizeof head), bytes_of(rest.p, rest.n));
@@ -41,6 +44,14 @@ static json_t *holders_of(const json_t *all)
     return holders;
 }
 
+/* Releases up to 0.4.0 do not name themselves, and 0.3.0 writes no object if nothing is missing. */
+static const char *origin_release(const json_t *said)
+{
+    if (json_str(said, "release"))
+        return json_str(said, "release");
+    return json_object_get(said, "missing_secrets") ? "0.4.0" : said ? "0.3.0" : RELEASE_UNKNOWN;
+}
+
 bool backup_origin_read(struct backup_origin *out, struct bytes entry)
 {
     struct cursor c = cursor_of(entry);
@@ -49,6 +60,8 @@ bool backup_origin_read(struct backup_origin *out, struct bytes entry)
     const size_t n = cursor_left(&c), name_n = strnlen((const char *)c.p, n);
     json_t *said = name_n < n ? json_loadb((const char *)c.p + name_n + 1, n - name_n - 1, 0, NULL) : NULL;
     out->name = bytes_of(c.p, name_n);
+    snprintf(out->release, sizeof out->release, "%s", origin_release(said));
+    out->defaults = json_incref(json_object_get(said, "defaults"));
     out->lacks = json_pack("{so so}", "missing_nodes", strings_of(said, "missing_nodes"), "other_files",
                            strings_of(said, "other_files"));
     if (json_object_get(said, "missing_secrets")) {

@@ -73,7 +73,10 @@ struct backlog_settings {
     const struct group_settings *groups;
     uint32_t groups_n;
     enum stuck_workers disconnects;
-    bool keeps_listed_only; /* a group without kept_filters keeps no backlog, rather than all */
+    uint8_t orderly_leaves_max;  /* normal DISCONNECTs at one job that are no failures of it */
+    bool are_user_queues;        /* they count for a user's LIMIT_QUEUED_BYTES, not for LIMIT_BACKLOG_BYTES */
+    bool are_kept_without_limit; /* a user's LIMIT_KEPT_SUBSCRIPTIONS has no bound */
+    bool keeps_listed_only;      /* a group without kept_filters keeps no backlog, rather than all */
 };
 
 /* See overload.h: [0] busy, [1] critical. */
@@ -204,6 +207,7 @@ struct settings {
     const char *auto_subscribe;  /* the node's, see auto_subscribe.h; NULL or "": none */
     bool delayed_available;      /* $delayed/SECONDS/TOPIC */
     uint64_t delayed_count_max;  /* 0: no limit */
+    bool publishes_banned_wills; /* the node's */
     uint32_t flapping_count_max; /* ends of a client's connections within a window; 0: not looked at */
     uint32_t flapping_window_ms;
     uint64_t flapping_ban_ms;

@@ -39,10 +39,10 @@ static const struct damage_kind damage_kinds[] = {
 };
 
 /* The keys in STORE_META of what the node notes about itself begin so. */
-static const char *const own_prefixes[] = {"boot_epoch",       "clock",   "cluster_id", "filters/",
-                                           "even_homes",       "format",  "home_key",   "http/home",
-                                           "machine",          "member/", "node_id",    "partition_key",
-                                           "retained_stamped", "shared/", "stamps",     "workers"};
+static const char *const own_prefixes[] = {
+    "boot_epoch", "clock",   "cluster_id", "filters/", "even_homes",    "format",  "home_key",
+    "http/home",  "machine", "member/",    "node_id",  "partition_key", "release", "retained_stamped",
+    "shared/",    "stamps",  "workers"};
 
 const struct damage_kind *damage_kind_of(enum store_table table, struct bytes key)
 {

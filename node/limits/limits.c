@@ -146,10 +146,9 @@ void limits_address_leave(struct usage *u)
 enum limit_scope payers_try_add(const struct shard *sh, const struct payers *p, enum limit gauge,
                                 const uint64_t n[LIMIT_SCOPES])
 {
-    const enum limit limit = gauge == LIMIT_KEPT_SUBSCRIPTIONS ? LIMIT_SUBSCRIPTIONS : gauge;
     for (enum limit_scope scope = 0; scope < LIMIT_SCOPES; scope++) {
         if (!p->of[scope] || !n[scope] ||
-            usage_try_add(p->of[scope], gauge, n[scope], limits_max(sh, scope, limit)))
+            usage_try_add(p->of[scope], gauge, n[scope], limits_gauge_max(sh, scope, gauge)))
             continue;
         for (enum limit_scope before = 0; before < scope; before++)
             usage_add(p->of[before], gauge, -(int64_t)n[before]);

@@ -29,9 +29,10 @@ enum { LIMITS_SPARES_MAX = 64 };
 struct session_usage {
     struct payers payers;
     uint64_t subscriptions, kept_subscriptions;
-    uint64_t queued_bytes;        /* of a backlog in LIMIT_BACKLOG_BYTES */
+    uint64_t queued_bytes;
     uint32_t generation;          /* the generation of the settings that chose the payers */
     uint32_t memberships;         /* its subscriptions to groups that keep all their backlogs */
+    bool has_backlog_gauge;       /* queued_bytes are in LIMIT_BACKLOG_BYTES */
     bool was_unkept;              /* it is a backlog whose user had no room to keep it */
     bool is_online[LIMIT_SCOPES]; /* the session's connection is counted here */
 };
@@ -62,6 +63,17 @@ static inline struct limits_shard *limits_shard_of(const struct shard *sh)
 static inline uint64_t limits_max(const struct shard *sh, enum limit_scope scope, enum limit limit)
 {
     return sh->settings->limits[scope].max[limit];
+}
+static inline bool limits_count_kept(const struct settings *set, enum limit_scope scope)
+{
+    return scope != LIMIT_USER || !set->backlogs.are_kept_without_limit;
+}
+/* As limits_max(), but also for the gauge without a key. */
+static inline uint64_t limits_gauge_max(const struct shard *sh, enum limit_scope scope, enum limit gauge)
+{
+    if (gauge != LIMIT_KEPT_SUBSCRIPTIONS)
+        return limits_max(sh, scope, gauge);
+    return limits_count_kept(sh->settings, scope) ? limits_max(sh, scope, LIMIT_SUBSCRIPTIONS) : 0;
 }
 static inline bool limits_has(const struct shard *sh, enum limit limit)
 {

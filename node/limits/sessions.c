@@ -34,7 +34,7 @@ static inline uint64_t queued_bytes_of(const struct session *s)
 
 static inline enum limit queue_gauge_of(const struct session *s)
 {
-    return unlikely(s->is_backlog) ? LIMIT_BACKLOG_BYTES : LIMIT_QUEUED_BYTES;
+    return unlikely(s->usage->has_backlog_gauge) ? LIMIT_BACKLOG_BYTES : LIMIT_QUEUED_BYTES;
 }
 
 /* The session's part of LIMIT_KEPT_SUBSCRIPTIONS. */
@@ -133,6 +133,8 @@ static __attribute__((noinline)) void usage_set(struct session *s, struct conn *
 {
     usage_drop(s->shard, s);
     s->usage = su;
+    su->has_backlog_gauge =
+        s->is_backlog && (!s->shard->settings->backlogs.are_user_queues || session_tenant(s).n);
     recount_all(s);
     if (c)
         pace_set(limits_shard_of(s->shard), c, &su->payers);
@@ -297,7 +299,7 @@ static enum limit_scope kept_subscriptions_check(const struct session *s, const 
     const struct shard *sh = s->shard;
     for (enum limit_scope scope = 0; scope < LIMIT_SCOPES; scope++) {
         const struct usage *u = s->usage->payers.of[scope];
-        const uint64_t max = limits_max(sh, scope, LIMIT_SUBSCRIPTIONS);
+        const uint64_t max = limits_gauge_max(sh, scope, LIMIT_KEPT_SUBSCRIPTIONS);
         if (u && max && usage_sum(u, LIMIT_KEPT_SUBSCRIPTIONS) >= max &&
             !(is_membership(sh, f) && group_is_subscribed(sh, (struct group_name){f->group, f->filter})))
             return scope;

@@ -35,12 +35,14 @@ struct limits_survey *limits_survey_new(struct limits *l, uint64_t now_ms)
     return s;
 }
 
-static uint64_t used_of(const struct surveyed *e, enum limit limit, uint64_t span_ms)
+static uint64_t used_of(const struct surveyed *e, const struct settings *set, enum limit limit,
+                        uint64_t span_ms)
 {
     if (limit < LIMIT_GAUGES) {
         const uint64_t sum = usage_sum(e->usage, limit);
-        const uint64_t kept =
-            limit == LIMIT_SUBSCRIPTIONS ? usage_sum(e->usage, LIMIT_KEPT_SUBSCRIPTIONS) : 0;
+        const uint64_t kept = limit == LIMIT_SUBSCRIPTIONS && limits_count_kept(set, e->usage->scope)
+                                  ? usage_sum(e->usage, LIMIT_KEPT_SUBSCRIPTIONS)
+                                  : 0;
         return sum > kept ? sum : kept;
     }
     const uint64_t here = usage_local(e->usage, limit);
@@ -56,7 +58,7 @@ void limits_survey_each(const struct limits_survey *s, const struct settings *se
         const struct usage *u = s->v[i].usage;
         for (enum limit limit = 0; limit < LIMITS; limit++) {
             const uint64_t max = set->limits[u->scope].max[limit];
-            const uint64_t used = max ? used_of(&s->v[i], limit, now_ms - s->began_ms) : 0;
+            const uint64_t used = max ? used_of(&s->v[i], set, limit, now_ms - s->began_ms) : 0;
             if (used)
                 fn(arg, &(struct limit_use){u->scope, limit, u->key,
                                             __atomic_load_n(&u->name, __ATOMIC_ACQUIRE), used, max});

@@ -46,6 +46,7 @@ static void origin_take(struct bytes entry)
     CHECK(backup_origin_read(&o, entry));
     backup_lacks_put(&lacks, o.lacks);
     json_decref(o.lacks);
+    json_decref(o.defaults);
     text_fini(&lacks);
 }
 

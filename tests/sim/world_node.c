@@ -30,6 +30,7 @@ static struct settings settings_make(void)
         .session_expiry_default_s = 1000000,
         .session_expiry_max_s = SECONDS_FOREVER,
         .queue_len_max = 0,
+        .backlogs.orderly_leaves_max = 10,
         .keep_alive_percent = 150,
         .outbuf_bytes_max = 1 << 16,
         .response_info = "",

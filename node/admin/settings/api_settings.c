@@ -26,7 +26,7 @@ static json_t *key_row(const struct api_call *c, const struct admin_setting *m)
                      json_of_str(m->value), "from", json_of_str(m->from), "default", m->def, "help", m->help,
                      "allowed", m->allowed, "type", m->type, "keyword", m->keyword, "choices", choices,
                      "secret", m->is_secret, "read_only", m->read_only, "stored",
-                     setting_is_set(state) ? setting_shown(state) : NULL, "can_undo",
+                     setting_is_set(state) ? setting_shown(state) : json_str(state, "default"), "can_undo",
                      json_is_object(json_object_get(record, "before")));
 }
 
@@ -95,8 +95,8 @@ static void value_set(struct api_call *c)
     const bool is_secret = (m && m->is_secret) || setting_has_private_key(value);
     if (api_param_bytes(c, 0).n > SETTING_KEY_MAX)
         api_fail(c, 400, "UPDATE_FAILED", "The key is too long.");
-    else if (strcmp(api_param(c, 0), SETTING_BOUND) == 0)
-        api_fail(c, 400, "UPDATE_FAILED", "%s: unknown key", SETTING_BOUND);
+    else if (setting_key_is_reserved(api_param(c, 0)))
+        api_fail(c, 400, "UPDATE_FAILED", "%s: unknown key", api_param(c, 0));
     else if (setting_section_kind(api_param(c, 0)) != SECTION_NONE)
         section_set(c);
     else if (!json_is_string(value))
@@ -110,7 +110,8 @@ static void value_set(struct api_call *c)
 
 static void value_unset(struct api_call *c)
 {
-    if (setting_is_set(setting_state(c->api->settings, api_param(c, 0))))
+    const json_t *state = setting_state(c->api->settings, api_param(c, 0));
+    if (setting_is_set(state) || json_str(state, "default"))
         setting_change(c, api_param(c, 0), json_pack("{sb}", "unset", true));
     else
         api_fail(c, 404, "NOT_FOUND", "The cluster has no setting of this key.");

@@ -22,6 +22,8 @@ static void setting_line_put(struct call *c, const struct admin_setting *m)
     } else if (json_str(state, "why")) {
         text_add(&c->out, "; ");
         text_shown(&c->out, json_bytes(state, "why"));
+    } else if (json_str(state, "default") && strcmp(m->from, "default") == 0) {
+        text_add(&c->out, "; kept from an earlier release");
     }
     text_add(&c->out, "\n");
 }

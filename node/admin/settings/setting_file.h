@@ -9,14 +9,21 @@
  *
  * SETTING_BOUND is no setting. Its value is {KEY: true} of the settings whose addresses must not get a secret
  * of the node's own configuration. Those that release 0.3.0 has stored are not among them, and keep working.
+ * Nor is SETTING_DEFAULTS, whose value is {KEY: value} of the defaults that an upgrade has kept.
  */
 
 #include "node/admin/kit/json.h"
 
 /* Where `covey config show` says that such a value comes from. */
-#define SETTING_ORIGIN "cluster"
-#define SETTING_FILE   "cluster_settings"
-#define SETTING_BOUND  "(bound)"
+#define SETTING_ORIGIN   "cluster"
+#define SETTING_FILE     "cluster_settings"
+#define SETTING_BOUND    "(bound)"
+#define SETTING_DEFAULTS "(defaults)"
+
+static inline bool setting_key_is_reserved(const char *key)
+{
+    return strcmp(key, SETTING_BOUND) == 0 || strcmp(key, SETTING_DEFAULTS) == 0;
+}
 
 /* Returns a new object with the same members, which are also under their keys of setting_guard.h. */
 json_t *setting_guards_added(const json_t *by_key);

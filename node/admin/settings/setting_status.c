@@ -84,9 +84,9 @@ json_t *setting_status_rows(const struct admin_env *env)
     json_t *values = setting_values(env->stored_settings, NULL, NULL), *rows = json_array(), *value;
     json_t *taken = *env->settings_fault ? setting_file_read(env->conf.data_dir) : json_incref(values);
     const char *key;
-    json_object_del(values, SETTING_BOUND);
-    json_object_del(taken, SETTING_BOUND);
     json_object_foreach (values, key, value) {
+        if (setting_key_is_reserved(key))
+            continue;
         const json_t *state = setting_state(env->stored_settings, key);
         json_t *row = status_row_add(rows, env, key, setting_shown(state));
         if (json_equal(value, json_object_get(taken, key)))
@@ -95,7 +95,7 @@ json_t *setting_status_rows(const struct admin_env *env)
             status_set(row, "failed", env->settings_fault);
     }
     json_object_foreach (taken, key, value)
-        if (!json_object_get(values, key))
+        if (!json_object_get(values, key) && !setting_key_is_reserved(key))
             status_set(status_row_add(rows, env, key, NULL), "failed", env->settings_fault);
     json_decref(taken);
     json_decref(values);

@@ -72,6 +72,23 @@ json_t *setting_states(const struct setting_table *t)
     return states;
 }
 
+static void default_note(json_t *defaults, const char *key, const json_t *state)
+{
+    if (json_str(state, "default"))
+        json_put(defaults, key, json_of_str(json_str(state, "default")));
+    else
+        json_object_del(defaults, key);
+}
+
+json_t *setting_defaults(const struct setting_table *t)
+{
+    json_t *defaults = json_object(), *record;
+    const char *key;
+    json_object_foreach (t->records, key, record)
+        default_note(defaults, key, json_object_get(record, "now"));
+    return defaults;
+}
+
 static json_t *value_of_state(const json_t *state)
 {
     if (json_str(state, "section")) {
@@ -110,7 +127,12 @@ json_t *setting_values(const struct setting_table *t, const char *key, const jso
         json_put(states, key, json_deep_copy(state));
     else if (key)
         json_object_del(states, key);
-    json_t *values = setting_values_of(states);
+    json_t *values = setting_values_of(states), *defaults = setting_defaults(t);
+    if (key)
+        default_note(defaults, key, state);
+    if (json_object_size(defaults))
+        json_put(values, SETTING_DEFAULTS, json_incref(defaults));
+    json_decref(defaults);
     json_decref(states);
     return values;
 }
@@ -177,6 +199,17 @@ static void setting_store(struct store_batch *batch, struct bytes key, const jso
     setting_row_store(batch, key, record);
     if (setting_guard_find(key))
         setting_row_store(batch, bytes_str(setting_guard_find(key)), record);
+}
+
+/* The hash in place of a node decides between the defaults of two releases. */
+void setting_default_store(struct store_batch *batch, const char *key, const char *value)
+{
+    json_t *record =
+        json_pack("{si sI s{sb ss}}", "stamp", 1, "node", (json_int_t)(merge_hash(bytes_str(value)) >> 1),
+                  "now", "unset", true, "default", value);
+    if (setting_is_whole(bytes_str(key), record))
+        setting_store(batch, bytes_str(key), record);
+    json_decref(record);
 }
 
 /* Returns true if the record, which is borrowed, is later than the table's. */
@@ -330,7 +363,11 @@ static void settings_digest(void *table, char out[TABLE_DIGEST_N])
 
 static uint32_t settings_count(void *table)
 {
-    return (uint32_t)json_object_size(((struct setting_table *)table)->records);
+    const struct setting_table *t = table;
+    json_t *defaults = setting_defaults(t);
+    const size_t n = json_object_size(t->records) - json_object_size(defaults);
+    json_decref(defaults);
+    return (uint32_t)n;
 }
 
 struct table setting_table_shared(struct setting_table *t)

@@ -11,6 +11,8 @@
  *
  * A state may also have "bound": true, see SETTING_BOUND in setting_file.h. One that the node has set by
  * itself has "why", a sentence for the operator.
+ * An unset state may have "default": the value that an upgrade has kept (node/app/migration.h). Releases up
+ * to 0.4.0 store it and pass it on, and take the key as unset.
  * The state of a bridge may have "former": the shared entries of node/bridge/former_topics.h.
  * An export has only the state of each key that is set. */
 
@@ -52,6 +54,14 @@ bool setting_is_set(const json_t *state);
 /* Takes the state. done is called as for change_submit(). */
 void setting_put(struct setting_table *t, const char *key, json_t *state,
                  void (*done)(void *arg, enum err result), void *arg);
+
+/* ---- defaults that an upgrade has kept ---- */
+
+/* Returns a new {KEY: value}. */
+json_t *setting_defaults(const struct setting_table *t);
+/* Puts a record that is the same on all nodes, and that any change outranks. Skips an invalid key. Any
+ * thread. */
+void setting_default_store(struct store_batch *batch, const char *key, const char *value);
 
 /* ---- export and import ---- */
 

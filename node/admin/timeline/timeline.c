@@ -200,17 +200,18 @@ static void timeline_unload(struct timeline *t)
     free(t);
 }
 
-bool timeline_last_start_is(const char *data_dir, const char *version)
+char *timeline_last_version(const char *data_dir)
 {
     struct timeline *t = timeline_load(data_dir, "", NULL);
     json_t *rows = timeline_rows(t, TIMELINE_NODE);
     size_t i = json_array_size(rows);
     while (i && !bytes_starts(json_bytes(json_array_get(rows, i - 1), "event"), bytes_str("started")))
         i--;
-    const bool is_it = i && bytes_eq(json_bytes(json_array_get(rows, i - 1), "subject"), bytes_str(version));
+    const char *subject = i ? json_str(json_array_get(rows, i - 1), "subject") : NULL;
+    char *version = subject ? mem_text(subject) : NULL;
     json_decref(rows);
     timeline_unload(t);
-    return is_it;
+    return version;
 }
 
 struct timeline *timeline_new(const char *data_dir, const char *node, const char *version,

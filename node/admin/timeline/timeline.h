@@ -46,8 +46,8 @@ struct timeline_event {
 /* Reads the file, skipping damaged lines, and records the start. The arguments outlive the timeline. */
 struct timeline *timeline_new(const char *data_dir, const char *node, const char *version,
                               struct log_sink *log);
-/* Returns true if the last start that the file records was of this version. Changes nothing. */
-bool timeline_last_start_is(const char *data_dir, const char *version);
+/* Returns the version of the last start that the file records, from malloc(), or NULL. Changes nothing. */
+char *timeline_last_version(const char *data_dir);
 /* Records the stop. Accepts NULL. */
 void timeline_free(struct timeline *t);
 /* Returns the time of this start (wall clock) if it follows a crash, and else 0. Accepts NULL. */

@@ -6,6 +6,7 @@
 #include "node/admin/settings/setting_file.h"
 #include "node/app/cli/progress.h"
 #include "node/app/config/folder.h"
+#include "node/app/migration.h"
 #include "node/backup/missing_access.h"
 #include "node/backup/origin.h"
 #include "node/backup/restore.h"
@@ -70,6 +71,8 @@ static void origin_note(struct run *r, struct bytes entry)
     char time[TEXT_TIME_N];
     struct backup_origin o;
     CHECK(backup_origin_read(&o, entry));
+    migration_restore(&r->restore.batch, &o);
+    json_decref(o.defaults);
     r->origin.n = r->notes.n = 0;
     json_object_del(o.lacks, "missing_secrets"); /* the records show that, also in older files */
     backup_lacks_put(&r->notes, o.lacks);

@@ -109,6 +109,8 @@ struct config_mqtt {
     uint64_t backlog_alarm_age_ms;
     uint64_t orphaned_queue_expiry_ms;
     bool keep_named_backlogs;
+    bool publish_banned_wills;
+    uint64_t ignored_worker_disconnects;
     enum config_auto disconnect_stuck_workers;
     uint64_t max_bridge_mqueue_len;
     uint64_t max_bridge_mqueue_bytes;
@@ -206,6 +208,7 @@ struct config_delayed {
 
 struct config_limits {
     uint64_t max[LIMITS];
+    bool backlogs_are_queues, backlogs_are_subscriptions; /* of users */
     struct config_list except;
     const struct ip_net *except_nets; /* of addresses: `except`, parsed */
 };

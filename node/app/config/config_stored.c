@@ -59,6 +59,19 @@ static void stored_set(struct config_build *b, const char *path, const char *tex
         config_section_key_set(b, path, path, text);
 }
 
+/* A key that only a later release knows is skipped: this one behaves in the older way by itself. */
+static void kept_defaults_apply(struct config_build *b)
+{
+    json_t *defaults = json_object_get(b->stored, SETTING_DEFAULTS), *value;
+    const char *path;
+    json_object_foreach (defaults, path, value) {
+        const struct config_item *item = config_build_item(b, path);
+        if (item && item->origin == CONFIG_FROM_DEFAULT && json_is_string(value) &&
+            !config_key_read_only(item->key))
+            config_build_set(b, CONFIG_FROM_DEFAULT, item->where, path, json_string_value(value));
+    }
+}
+
 void config_stored_apply(struct config_build *b)
 {
     const char *path;
@@ -72,9 +85,10 @@ void config_stored_apply(struct config_build *b)
         config_report_add(b->report, CONFIG_ERROR, SETTING_ORIGIN, SETTING_FILE, "cannot be read");
     config_sections_apply(b);
     json_object_foreach (b->stored, path, value)
-        if (setting_section_kind(path) == SECTION_NONE && strcmp(path, SETTING_BOUND) != 0)
+        if (setting_section_kind(path) == SECTION_NONE && !setting_key_is_reserved(path))
             stored_set(b, path, json_string_value(value));
     config_members_apply(b);
+    kept_defaults_apply(b);
 }
 
 static bool may_be_incomplete(const struct config_build *b, const char *id)

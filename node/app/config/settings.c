@@ -69,12 +69,17 @@ static struct backlog_settings backlog_settings_of(const struct config *conf)
 {
     static const enum stuck_workers stuck[] = {
         [CONFIG_NO] = STUCK_NONE, [CONFIG_YES] = STUCK_ALL, [CONFIG_AUTO] = STUCK_UNLESS_ALONE};
+    const struct config_limits *user = &conf->limits[LIMIT_USER];
     return (struct backlog_settings){.len_max = limit32(conf->mqtt.max_backlog_len),
                                      .bytes_max = limit64(conf->mqtt.max_backlog_bytes),
                                      .alarm_ms = limit64(conf->mqtt.backlog_alarm_age_ms),
                                      .groups = conf->groups,
                                      .groups_n = conf->groups_n,
                                      .disconnects = stuck[conf->mqtt.disconnect_stuck_workers],
+                                     .orderly_leaves_max = (uint8_t)conf->mqtt.ignored_worker_disconnects,
+                                     .are_user_queues = user->backlogs_are_queues &&
+                                                        !limit64(user->max[LIMIT_BACKLOG_BYTES]),
+                                     .are_kept_without_limit = !user->backlogs_are_subscriptions,
                                      .keeps_listed_only = !conf->mqtt.keep_named_backlogs};
 }
 
@@ -156,6 +161,7 @@ struct settings settings_of(const struct config *conf)
         .journal_bytes = conf->journal.enable ? conf->journal.size : 0,
         .delayed_available = conf->delayed.enable,
         .delayed_count_max = limit64(conf->delayed.max_delayed_messages),
+        .publishes_banned_wills = m->publish_banned_wills,
         .flapping_count_max = conf->flapping.enable ? clamp32(conf->flapping.max_count) : 0,
         .flapping_window_ms = clamp32(conf->flapping.window_time_ms),
         .flapping_ban_ms = conf->flapping.ban_time_ms,

@@ -45,6 +45,14 @@
 #define LIMITS_KEYS                                                                                          \
     SCOPE_KEYS("user", LIMIT_USER),                                                                          \
     BACKLOG_BYTES_KEY("user", LIMIT_USER),                                                                   \
+    KEY("limits.user.backlogs_count_as_queues", BOOL, RELOAD, limits[LIMIT_USER].backlogs_are_queues,        \
+        "false", 0, 0, NULL,                                                                                 \
+        "the backlogs of a user without a tenant count for its max_queued_bytes, unless its max_backlog_bytes is set", \
+        "Switch it on to have one limit for all messages that wait for a user.", "true"),                    \
+    KEY("limits.user.backlogs_count_as_subscriptions", BOOL, RELOAD,                                         \
+        limits[LIMIT_USER].backlogs_are_subscriptions, "true", 0, 0, NULL,                                   \
+        "a backlog that collects jobs without members counts for the max_subscriptions of its user",         \
+        "Switch it off if workers go through many filters, one after the other.", "false"),                  \
     KEY("limits.user.except", LIST, RELOAD, limits[LIMIT_USER].except, "[]", 0, 1000, NULL,                  \
         "user names to which limits.user does not apply",                                                    \
         "Name your own services, which need more than a device.", "[backend]"),                              \

@@ -119,6 +119,12 @@
     KEY("mqtt.disconnect_stuck_workers", ENUM, RELOAD, mqtt.disconnect_stuck_workers, "auto", 0, 0, autos,   \
         "disconnect a worker that acknowledges nothing for twice its group's ack_timeout; auto: but not the only worker, while its window has room", \
         "Switch it off when a job may take that long.", "false"),                                            \
+    KEY("mqtt.ignored_worker_disconnects", INT, RELOAD, mqtt.ignored_worker_disconnects, "10", 0, 255, NULL, \
+        "how often workers may send a normal DISCONNECT while they hold a job, before each further one counts as a failure of that job", \
+        "Set it to 0 if workers answer a bad job with a normal DISCONNECT, the only kind in MQTT 3.", "0"),  \
+    KEY("mqtt.publish_banned_wills", BOOL, RELOAD, mqtt.publish_banned_wills, "false", 0, 0, NULL,           \
+        "publish the will of a banned client, if the ACL allows it",                                         \
+        "Switch it on if wills mark your devices as offline.", "true"),                                      \
     KEY("mqtt.max_bridge_mqueue_len", INT, RELOAD | INF | ZERO_INF, mqtt.max_bridge_mqueue_len, "1000000",   \
         1, 1000000000, NULL,                                                                                 \
         "messages that may wait for one bridge; Covey drops new ones while there are so many",               \

@@ -36,9 +36,9 @@ bool ban_stops(struct conn *c, const struct connect *k)
 }
 
 /* A client that flaps has done nothing wrong, and others should learn that it is gone. */
-static bool ban_covers_will(const struct rpc_ban *b)
+static bool ban_covers_will(const struct shard *sh, const struct rpc_ban *b)
 {
-    return b && !ban_is_for_flapping(b);
+    return b && !ban_is_for_flapping(b) && !sh->settings->publishes_banned_wills;
 }
 
 bool ban_stops_will(const struct session *s)
@@ -50,12 +50,12 @@ bool ban_stops_will(const struct session *s)
         ip_text(address, s->ident->address);
     const struct ban_subject subject = {
         .client_id = session_id(s), .username = bytes_str(s->username), .address = address};
-    return ban_covers_will(bans_find(&s->shard->bans, &subject, s->shard->wall_ms));
+    return ban_covers_will(s->shard, bans_find(&s->shard->bans, &subject, s->shard->wall_ms));
 }
 
 static void conn_ban(struct conn *c, const struct rpc_ban *b)
 {
-    if (ban_covers_will(b))
+    if (ban_covers_will(c->shard, b))
         conn_drop_will(c);
     conn_close(c, RC_ADMINISTRATIVE_ACTION, "Banned", CONN_END_BANNED);
 }

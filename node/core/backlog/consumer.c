@@ -19,8 +19,6 @@
 
 /* A declined QoS 2 job comes back without a trace of who has declined it. The pause lets others have it. */
 enum { DECLINED_QOS2_PAUSE_MS = 1000 };
-/* A job at which so many workers have sent a normal DISCONNECT probably makes them quit. */
-enum { ORDERLY_LEAVES_MAX = 10 };
 
 /* ---- the backlog's user and mountpoint ---- */
 
@@ -267,7 +265,7 @@ static void on_done(struct consumer *c, const struct message_job_done *m)
 static bool leave_is_excused(struct consumer *c)
 {
     struct lease *oldest = lease_first(&c->leases);
-    if (oldest && oldest->orderly_leaves == ORDERLY_LEAVES_MAX)
+    if (oldest && oldest->orderly_leaves >= c->backlog->shard->settings->backlogs.orderly_leaves_max)
         return false;
     if (oldest)
         oldest->orderly_leaves++;

@@ -93,6 +93,7 @@ static inline struct broker *broker_new(void)
         .session_expiry_max_s = SECONDS_FOREVER,
         .queue_len_max = 1000,
         .queue_bytes_max = 1 << 26,
+        .backlogs.orderly_leaves_max = 10,
         .keep_alive_percent = 150,
         .outbuf_bytes_max = 1 << 20,
         .response_info = "",

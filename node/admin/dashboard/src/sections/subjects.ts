@@ -24,7 +24,7 @@ export const CARDS: Card[] = [
   { name: "expiry", subject: "sessions", keys: /^mqtt\.\w*_expiry/ },
   { name: "queue", subject: "sessions", keys: /^mqtt\.(max_)?mqueue_/ },
   { name: "inflight", subject: "sessions", keys: /^mqtt\.(max_inflight|receive_maximum|max_awaiting_rel|await_rel_timeout)$/ },
-  { name: "groups", subject: "sessions", keys: /^mqtt\.\w*(backlog|workers)/, links: { groups: "/groups" } },
+  { name: "groups", subject: "sessions", keys: /^mqtt\.\w*(backlog|worker)/, links: { groups: "/groups" } },
   { name: "bridges", subject: "sessions", keys: /^mqtt\.\w*bridge/, links: { bridges: "/bridges" } },
   { name: "client", subject: "limits", keys: /^mqtt\.(max_subscriptions|max_outbuf)$/, links: { listeners: "/listeners" } },
   { name: "tenant", subject: "limits", keys: /^limits\.tenant\./ },
