@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/module_check.h"
 
+#include <stdlib.h>
+
 #include "node/admin/command.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/routes.h"
+#include "proto/base/mem.h"
 
 static bool route_check(const struct api_route *r, struct text *why)
 {
@@ -21,11 +24,11 @@ static bool route_check(const struct api_route *r, struct text *why)
 }
 
 /* Two rows may have the same words if they take different numbers of arguments. */
-static bool command_check(size_t at, struct text *why)
+static bool command_check(const struct command *const *commands, size_t at, struct text *why)
 {
-    const struct command *m = command_at(at);
+    const struct command *m = commands[at];
     for (size_t i = 0; i < at; i++) {
-        const struct command *other = command_at(i);
+        const struct command *other = commands[i];
         if (strcmp(other->group, m->group) == 0 && bytes_eq(bytes_str(other->verb), bytes_str(m->verb)) &&
             other->args_min <= m->args_max && m->args_min <= other->args_max) {
             text_printf(why, "the command %s %s has two rows", m->group, m->verb ? m->verb : "");
@@ -42,8 +45,14 @@ bool modules_check(struct text *why)
         for (const struct api_route *r = table; r->path; r++)
             if (!route_check(r, why))
                 return false;
-    for (size_t i = 0; command_at(i); i++)
-        if (!command_check(i, why))
-            return false;
-    return true;
+    const struct command **commands = NULL, *m;
+    uint32_t cap = 0;
+    bool is_sound = true;
+    for (uint32_t i = 0; is_sound && (m = command_at(i)); i++) {
+        commands = mem_room(commands, i, &cap, sizeof *commands);
+        commands[i] = m;
+        is_sound = command_check(commands, i, why);
+    }
+    free(commands);
+    return is_sound;
 }

@@ -48,7 +48,7 @@ void restart_diff(const struct config *boot, const struct config *now, const str
                   restart_diff_fn *fn, void *ctx)
 {
     for (const struct config_item *before = now->items; before < now->items + now->items_n; before++) {
-        const struct config_item *after = config_item_find(next, before->path);
+        const struct config_item *after = config_item_match(next, now, before);
         const char *kept = NULL;
         if (before->listener == SIZE_MAX)
             kept = config_change_is_live(before, after) ? NULL : value_kept(before, after);

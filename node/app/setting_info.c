@@ -155,7 +155,7 @@ const struct admin_setting *settings_in_force(const struct config *boot, const s
     struct admin_setting *all = config_arena_alloc(arena, (boot->items_n + now->items_n) * sizeof *all);
     *n = 0;
     for (const struct config_item *old = boot->items; old < boot->items + boot->items_n; old++) {
-        const struct config_item *fresh = config_item_find(now, old->path);
+        const struct config_item *fresh = config_item_match(now, boot, old);
         /* Any key of a listener may have changed while the listener was a cluster setting. */
         const bool has_changed = old->listener != SIZE_MAX && (!fresh || strcmp(old->text, fresh->text) != 0);
         const struct config_item *item = has_changed || config_change_is_live(old, fresh) ? fresh : old;

@@ -37,8 +37,8 @@ struct config_item *config_build_listener_item(struct config_build *b, size_t li
 {
     for (size_t i = 0; i < b->conf->items_n; i++) {
         struct config_item *item = &b->conf->items[i];
-        const char *of_listener = strchr(item->key->path, '>');
-        if (item->listener == listener && of_listener && strcmp(of_listener + 2, suffix) == 0)
+        const char *of_listener = item->listener == listener ? strchr(item->key->path, '>') : NULL;
+        if (of_listener && strcmp(of_listener + 2, suffix) == 0)
             return item;
     }
     check_failed(__FILE__, __LINE__, "a listener has all keys of its kind");
@@ -48,7 +48,7 @@ static void item_add(struct config_build *b, const struct config_key *key, const
                      const char *def)
 {
     struct config *conf = b->conf;
-    conf->items = mem_realloc(conf->items, (conf->items_n + 1) * sizeof *conf->items);
+    conf->items = mem_room(conf->items, (uint32_t)conf->items_n, &b->items_cap, sizeof *conf->items);
     struct config_item *item = &conf->items[conf->items_n++];
     *item = (struct config_item){
         .key = key, .path = path, .given = def, .text = "", .where = "default", .listener = listener};

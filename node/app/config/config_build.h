@@ -19,6 +19,7 @@ struct config_build {
     const char *work_dir; /* the same for those of the environment */
     json_t *stored;       /* the cluster settings; NULL: not read */
     bool is_stored_damaged;
+    uint32_t items_cap; /* the capacity of conf->items */
 };
 
 /* Step 1: every key has its default, the four default listeners are there. */

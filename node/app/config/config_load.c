@@ -182,6 +182,15 @@ const struct config_item *config_item_find(const struct config *conf, const char
     return NULL;
 }
 
+const struct config_item *config_item_match(const struct config *conf, const struct config *other,
+                                            const struct config_item *item)
+{
+    const size_t at = (size_t)(item - other->items);
+    if (at < conf->items_n && strcmp(conf->items[at].path, item->path) == 0)
+        return &conf->items[at];
+    return config_item_find(conf, item->path);
+}
+
 const struct config_listener *config_listener_find(const struct config *conf, const char *id)
 {
     for (size_t i = 0; i < conf->listeners_n; i++)
@@ -208,12 +217,12 @@ void config_diff(const struct config *before, const struct config *after,
 {
     for (size_t i = 0; i < before->items_n; i++) {
         const struct config_item *old = &before->items[i];
-        const struct config_item *new = config_item_find(after, old->path);
+        const struct config_item *new = config_item_match(after, before, old);
         if (!new || strcmp(old->text, new->text) != 0 || config_item_is_soft(old) != config_item_is_soft(new))
             fn(ctx, old, new);
     }
     for (size_t i = 0; i < after->items_n; i++) {
-        if (!config_item_find(before, after->items[i].path))
+        if (!config_item_match(before, after, &after->items[i]))
             fn(ctx, NULL, &after->items[i]);
     }
 }

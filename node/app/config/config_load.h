@@ -80,6 +80,9 @@ struct config_item {
 /* NULL when there is no such key. Items stand in the order of the key table, listeners
  * one by one behind the rest. */
 const struct config_item *config_item_find(const struct config *conf, const char *path);
+/* As config_item_find(), for the path of an item of `other`. Most items have the same place in both. */
+const struct config_item *config_item_match(const struct config *conf, const struct config *other,
+                                            const struct config_item *item);
 /* Returns the listener with an id such as "tcp:default", or NULL. */
 const struct config_listener *config_listener_find(const struct config *conf, const char *id);
 

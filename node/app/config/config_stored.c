@@ -129,7 +129,7 @@ static bool maps_differ(const json_t *a, const json_t *b)
 bool config_stored_differ(const struct config *before, const struct config *after)
 {
     for (size_t i = 0; i < after->items_n; i++) {
-        const struct config_item *item = &after->items[i], *old = config_item_find(before, item->path);
+        const struct config_item *item = &after->items[i], *old = config_item_match(before, after, item);
         if (old && ((old->origin == CONFIG_FROM_CLUSTER) != (item->origin == CONFIG_FROM_CLUSTER) ||
                     old->is_dynamic != item->is_dynamic))
             return true;
