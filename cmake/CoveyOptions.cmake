@@ -37,7 +37,14 @@ if(COVEY_SANITIZE)
   add_compile_options(-fsanitize=${COVEY_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   # With sanitizers gcc omits --as-needed, and every test program would load all 50 libraries of the broker.
   add_link_options(-fsanitize=${COVEY_SANITIZE} -Wl,--as-needed -Wl,--build-id=none)
-  add_link_options(-no-pie) # each start would relocate the 600,000 pointers in the sanitizers' tables
+  add_link_options(-no-pie) # each start would relocate the pointers in the sanitizers' tables
+endif()
+# The tables for UBSan's messages double the size of the program, and the leak check reads them at each exit. Without
+# them, UBSan makes the same checks and stops at an illegal instruction, for which ASan prints the stack.
+option(COVEY_UBSAN_MESSAGES "UBSan names the undefined operation and its values, and not only its line" ON)
+if(COVEY_SANITIZE MATCHES "undefined" AND NOT COVEY_UBSAN_MESSAGES)
+  add_compile_options(-fsanitize-undefined-trap-on-error)
+  add_link_options(-fsanitize-undefined-trap-on-error)
 endif()
 # For code that takes longer to compile than to run in the tests: the rest of the calling folder. AddressSanitizer makes
 # the same checks there by calls instead of inline code, which compiles in 70 % of the time.
@@ -51,6 +58,10 @@ function(covey_leave_unoptimised)
   if(COVEY_SANITIZE AND NOT COVEY_FUZZ)
     add_compile_options(-O0)
   endif()
+endfunction()
+# For a library that handles no message: an optimised build makes it small instead of fast.
+function(covey_prefer_size target)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-Os>)
 endfunction()
 if(COVEY_TESTS OR COVEY_SANITIZE)
   find_program(COVEY_MOLD mold) # links some 300 tests in a quarter of the time

@@ -35,6 +35,8 @@ foreach(list ${lists})
   endif()
 endforeach()
 add_subdirectory(app)
+covey_prefer_size(node_app)
+covey_prefer_size(node_import)
 
 # All libraries of the product, for tests that link what they need of them.
 add_library(covey_all INTERFACE)

@@ -17,9 +17,10 @@ import subprocess
 import tempfile
 
 # Beside ASan, gcc's UBSan writes to standard error whatever log_path says. It aborts, as a failed CHECK does, and handle_abort makes
-# a report of that. Tests preload libraries of their own, hence no check of the link order.
+# a report of that. Without its messages UBSan raises SIGILL, which cmocka must not catch.
+# Tests preload libraries of their own, hence no check of the link order.
 OPTIONS = {
-    "ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1:abort_on_error=1:handle_abort=1:verify_asan_link_order=0",
+    "ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1:abort_on_error=1:handle_abort=1:handle_sigill=2:verify_asan_link_order=0",
     "UBSAN_OPTIONS": "print_stacktrace=1:abort_on_error=1",
     "TSAN_OPTIONS": "halt_on_error=1:abort_on_error=1:handle_abort=1:second_deadlock_stack=1",
 }
