@@ -6,6 +6,7 @@ wrong stand in known.txt. Ends with `N checked, M failed`."""
 import argparse
 import concurrent.futures
 import hashlib
+import itertools
 import json
 import os
 import re
@@ -27,6 +28,7 @@ KNOWN = os.path.join(ROOT, "build", "lint")
 GCC_OPTIONS_IGNORED = ["--extra-arg=-Qunused-arguments", "--extra-arg=-Wno-error"]      # the commands of the build are those of gcc
 WITHOUT_ANALYZER = "--checks=-clang-analyzer-*"     # the path analyzer takes nearly all of the time
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # the analyzer's graph is large, and read at random
+Entry = dict[str, str]      # of a compilation database
 
 
 def read_wrong():
@@ -74,6 +76,30 @@ def lint(entry, is_without_analyzer, exempt):
     return result.stdout or result.stderr
 
 
+def batches(entries: list[Entry]) -> list[list[Entry]]:
+    """Groups the sources as the unity build does."""
+    groups: dict[str, list[Entry]] = {}
+    for entry in entries:
+        groups.setdefault(entry.get("batch", entry["file"]), []).append(entry)
+    return list(groups.values())
+
+
+def batch_entry(group: list[Entry]) -> Entry:
+    """Writes a file that includes these sources and no others of their batch. Most of clang-tidy's time goes into the headers."""
+    first, names = group[0], {f'#include "{os.path.relpath(entry["file"], ROOT)}"\n' for entry in group}
+    path = os.path.join(KNOWN, "batch-" + os.path.relpath(first["file"], ROOT).replace("/", "-"))
+    with open(first["batch"], encoding="utf-8") as batch, open(path, "w", encoding="utf-8") as file:
+        file.writelines(line for line in batch if line in names or not line.startswith("#include"))
+    return {**first, "file": path, "command": first["command"].replace(first["file"], path)}
+
+
+def lint_group(group: list[Entry], batch: Entry | None, is_without_analyzer: bool, exempt: set[str]) -> list[str]:
+    """The problems of each source. Those of a batch that has a finding are read again, one by one."""
+    if batch and not lint(batch, is_without_analyzer, exempt):
+        return [""] * len(group)
+    return [lint(entry, is_without_analyzer, exempt) for entry in group]
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("-k", metavar="NAME", default="", help="only files whose path contains NAME")
@@ -90,14 +116,17 @@ def main():
         sys.exit("clang-tidy needs a build: cmake --preset dev")
     os.makedirs(KNOWN, exist_ok=True)
     entries = {e["file"]: e for e in compile_commands.entries(ROOT, BUILD)}   # a file that is built twice is looked at once
-    with open(os.path.join(KNOWN, "compile_commands.json"), "w", encoding="utf-8") as file:
-        json.dump([{key: e[key] for key in ("file", "directory", "command")} for e in entries.values()], file)
     entries = [e for path, e in sorted(entries.items()) if args.k in os.path.relpath(path, ROOT)
                and os.path.relpath(path, ROOT).split("/")[0] in FOLDERS
                and (only is None or os.path.relpath(path, ROOT) in only)]
+    groups = [[entry] for entry in entries] if not args.without_analyzer else batches(entries)   # the analyzer skips included sources
+    together = [batch_entry(group) if len(group) > 1 else None for group in groups]
+    with open(os.path.join(KNOWN, "compile_commands.json"), "w", encoding="utf-8") as file:
+        json.dump([{key: e[key] for key in ("file", "directory", "command")} for e in entries + together if e], file)
     passed = failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count() or 1) as pool:
-        for entry, problems in zip(entries, pool.map(lambda entry: lint(entry, args.without_analyzer, exempt), entries)):
+        results = pool.map(lambda group, batch: lint_group(group, batch, args.without_analyzer, exempt), groups, together)
+        for entry, problems in zip(itertools.chain(*groups), itertools.chain.from_iterable(results)):
             passed, failed = (passed, failed + 1) if problems else (passed + 1, failed)
             if problems:
                 print(f"FAIL {os.path.relpath(entry['file'], ROOT)}\n{problems}", flush=True)
