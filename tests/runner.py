@@ -17,6 +17,7 @@ import contextlib
 import functools
 import glob
 import json
+import math
 import os
 import re
 import signal
@@ -35,8 +36,9 @@ from conformance import sanitizers
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(HERE)
 LOGS = os.path.join(ROOT, "build", "test-logs")
-SECONDS_MAX = 2400      # for one part
-LONG_SECONDS_MAX = 7200     # for one part of the long series
+SILENCE_MAX = 2400      # seconds without a new line in its log, after which a part counts as hung
+LONG_SILENCE_MAX = 7200     # the same for a part of the long series
+CTEST_JOBS = (os.cpu_count() or 1) + 1      # some tests wait for the disk
 SHOWN_LINES_MAX = 200   # of a failing part's log
 LISTED_MAX = 20         # failed tests of one part, at the end
 CTEST_PASSED = re.compile(r" +Start +\d+: | *\d+/\d+ Test +#\d+: .* Passed ")    # lines that would hide a failure
@@ -83,7 +85,7 @@ MORE_SCRIPTS = {
     "fleet-series": ("release", ["--seed", "2", "--runs", "4", "--rounds", "3", "-j", "2"], "longer days of a fleet, with more seeds"),
     "models": ("release", ["--long"], "the models with all their variants"),
 }
-SUITES = {"quick": "unit tests, tidy and a smoke test: one build, no root",
+SUITES = {"quick": "all unit tests but the slowest, tidy and a smoke test: one build, no root",
           "long": "the long series, of which a run without PART has only the first seeds or rounds"}
 # Directory of a part's `run` where it is not the part's name.
 SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke": "e2e/run", "kills": "e2e/run", "sizes": "e2e/run",
@@ -161,14 +163,14 @@ class Job:
         self.failures = []      # (test, its error)
         open(self.log, "w").close()
 
-    def run(self, command, env=None, seconds=SECONDS_MAX):
-        """The exit status; kills the whole process group when it takes too long."""
+    def run(self, command, env=None, seconds=SILENCE_MAX):
+        """The exit status; kills the whole process group when it prints nothing for that long."""
         with open(self.log, "ab") as out:
             out.write(("$ " + " ".join(command) + "\n").encode())
             out.flush()
             process = subprocess.Popen(command, stdout=out, stderr=subprocess.STDOUT, cwd=ROOT,
                                        stdin=subprocess.DEVNULL, env=env or environment(), start_new_session=True)
-            if self._ends(process, seconds, lambda: self.is_cancelled):
+            if self._ends(process, math.inf, lambda: self.is_cancelled or time.time() - os.path.getmtime(self.log) > seconds):
                 return process.returncode
             for number in (signal.SIGTERM, signal.SIGKILL):
                 os.killpg(process.pid, number)
@@ -263,7 +265,7 @@ class Runner:
         junit = os.path.join(LOGS, f"{name}.xml")
         if os.path.exists(junit):
             os.remove(junit)
-        command = [*sanitizer_prefix(), "ctest", "--test-dir", folder, "-R", pattern, "-j", str(os.cpu_count() or 1),
+        command = [*sanitizer_prefix(), "ctest", "--test-dir", folder, "-R", pattern, "-j", str(CTEST_JOBS),
                    "--output-on-failure", "--output-junit", junit, "--test-output-size-passed", "1000000",
                    "--test-output-size-failed", "1000000", "--no-tests=error", *options]
         if self.args.k:
@@ -272,7 +274,7 @@ class Runner:
             if not names:
                 return
             command[command.index(pattern)] = "^(" + "|".join(re.escape(n) for n in names) + ")$"
-        code = job.run(command, seconds=LONG_SECONDS_MAX if options == LONG else SECONDS_MAX)
+        code = job.run(command, seconds=LONG_SILENCE_MAX if options == LONG else SILENCE_MAX)
         counts = junit_counts(junit) if os.path.exists(junit) else Counts(0, 1)
         if code and not counts.failed:
             counts.failed = 1
@@ -295,7 +297,7 @@ class Runner:
         job = Job(name)
         command = [script_path(name), *extra] + (["-k", self.args.k] if self.args.k else []) + self.args.rest
         prefix = sanitizer_prefix() if preset in ("asan", "tsan", "fuzz") else []
-        code = job.run(prefix + command, env, SECONDS_MAX if name in SCRIPTS else LONG_SECONDS_MAX)
+        code = job.run(prefix + command, env, SILENCE_MAX if name in SCRIPTS else LONG_SILENCE_MAX)
         counts = last_line_counts(job.log)
         if self.args.k and counts and counts.is_empty():
             return      # no test of this part has the word in its name
@@ -341,8 +343,9 @@ class Runner:
             self.report(job, Counts(0, 1))
 
     def quick_stages(self):
+        options = () if self.args.k else ("--label-exclude", "slow")
         return [[[lambda: self.build("quick")]],
-                [[lambda: self.ctest("unit", "quick", "^unit/")], [lambda: self.script("smoke"), lambda: self.script("tidy", "quick")]]]
+                [[lambda: self.ctest("unit", "quick", "^unit/", options)], [lambda: self.script("smoke"), lambda: self.script("tidy", "quick")]]]
 
     def stages(self):
         if self.args.parts == ["quick"]:

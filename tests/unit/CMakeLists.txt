@@ -23,6 +23,8 @@ add_link_options(-Wl,--allow-multiple-definition)
 set(covey_threaded admin app clusterio io kit mail mqtt rules/connectors rules/engine storage)
 # The libraries of these areas start no thread but the store's writer, so a test has threads only if it names one.
 set(covey_threads_by_name kit mqtt storage)
+# These fill or damage whole stores, and take as long as all others together. They start first, and `tests/run quick` leaves them out.
+set(covey_slow storage/test_journal storage/test_lmdb_room storage/test_salvage)
 add_custom_target(unit_tests)
 add_dependencies(unit_tests failing_disk) # loaded by the tests of storage
 foreach(source ${covey_unit_tests})
@@ -53,6 +55,9 @@ foreach(source ${covey_unit_tests})
   set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   add_test(NAME unit/${area}/${name} COMMAND ${target})
   set_tests_properties(unit/${area}/${name} PROPERTIES LABELS unit TIMEOUT 900)
+  if(${area}/${name} IN_LIST covey_slow)
+    set_tests_properties(unit/${area}/${name} PROPERTIES LABELS "unit;slow" COST 1000)
+  endif()
   file(STRINGS ${source} has_series REGEX "tests/unit/series\\.h")
   if(has_series)
     add_test(NAME long/unit/${area}/${name} CONFIGURATIONS long COMMAND ${target})

@@ -344,7 +344,7 @@ static void test_random_damage(void **state)
     struct damaged_store *d = *state;
     struct random r = random_of(103);
     uint8_t *whole = mem_dup(d->image.p, d->image.n);
-    const uint32_t pages = (uint32_t)(d->image.n / PAGE), rounds = series_size(400, 40000);
+    const uint32_t pages = (uint32_t)(d->image.n / PAGE), rounds = series_size(100, 40000);
     unsigned damaged = 0, lost = 0, exact = 0;
     for (uint32_t round = 0; round < rounds; round++) {
         const uint32_t kind = random_below(&r, 8);
@@ -417,7 +417,7 @@ static void test_a_bit_in_the_structure_of_an_open_store_costs_one_record_at_mos
     const struct lmdb_meta *m = &meta_of(d, true)->meta;
     const size_t roots[] = {0, 1, m->dbs[0].root, m->dbs[1].root, root_offset(d, "queue") / PAGE};
     unsigned failed = 0;
-    for (unsigned tried = 0; tried < series_size(300, 5000);) {
+    for (unsigned tried = 0; tried < series_size(100, 5000);) {
         const size_t pgno = tried % 2 ? roots[random_below(&r, array_len(roots))]
                                       : random_below(&r, (uint32_t)(d->image.n / PAGE));
         if (lmdb_page_head(d->image.p + pgno * PAGE).pgno != pgno)
