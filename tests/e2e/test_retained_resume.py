@@ -66,7 +66,9 @@ class RetainedCase(PartitionCase):
             self.assertEqual(Reader(self, node, f"marks{is_clean}", 1, is_clean).read_to_marker(), TOPICS)
             reader = Reader(self, node, f"leaves{is_clean}", 1, is_clean)
             reader.client.send(wire.unsubscribe(3, ["r/#"]))
-            self.assertEqual(reader.read_to_marker(), TOPICS)
+            topics = reader.read_to_marker()
+            self.assertEqual(topics, TOPICS[:len(topics)])
+            self.assertIn(len(topics), range(32, 66), "one window, and at most as many that were queued")
 
 
 class SingleNode(RetainedCase):

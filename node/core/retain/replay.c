@@ -398,12 +398,8 @@ void replay_on_unsubscribe(struct conn *c, struct bytes filter)
     struct topic_filter f;
     const struct subscription *sub =
         r && topic_filter_parse(filter, 0, &f) == TOPIC_OK ? session_sub_of(c->session, &f) : NULL;
-    if (!sub || !sub->is_replayed || (!r->is_started && !start(r, START_NOW)))
-        return;
-    struct replay_item *it =
-        session_sub_of(c->session, &f) ? replay_item_of(sub) : NULL; /* a failed SUBACK ends it */
-    if (it)
-        replay_flush(r, it);
+    if (sub && sub->is_replayed && !r->is_started && start(r, START_NOW))
+        replay_run(c);
 }
 
 /* Whether neither an acknowledgement nor the out buffer is sure to make the replay go on. */

@@ -191,7 +191,7 @@ bool replay_behind_add(struct replay *r, struct publication *p, const struct pub
 {
     struct session *s = r->items.session;
     replay_on_queue_step(r->conn);
-    if (waits_for_store(r) && how->qos && session_is_persistent(s) && !replay_flush(r, NULL))
+    if (waits_for_store(r) && how->qos && session_is_persistent(s) && !replay_flush(r))
         replay_overtake(r);
     if (!waits_for_store(r))
         replay_behind_release(r);

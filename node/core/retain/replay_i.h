@@ -101,8 +101,8 @@ enum replay_live { LIVE_LEAVES, LIVE_REPLACES };
 /* Sends the retained message of a topic before its turn. */
 void replay_send_topic(struct replay *r, struct bytes topic, enum replay_live live);
 enum retained_scan_end replay_send_piece(struct replay *r);
-/* Gives the connected session the rest of one item, or with NULL of all. False: that is too much. */
-bool replay_flush(struct replay *r, struct replay_item *only);
+/* Gives the connected session the rest of its retained messages. False: that is too much. */
+bool replay_flush(struct replay *r);
 
 /* ---- replay_store.c ---- */
 

@@ -190,8 +190,8 @@ static bool flush_measure(void *ctx, struct subscription *sub, struct bytes reco
            size->queued_bytes + (s->q ? s->q->queued_bytes : 0) <= FLUSH_BYTES_MAX;
 }
 
-/* Whether the items from `first` up to `end` are within the bounds. Charges the shard's share. */
-static bool flush_admit(struct session *s, struct list *first, const struct list *end)
+/* Whether the items are within the bounds. Charges the shard's share. */
+static bool flush_admit(struct session *s, const struct list *items)
 {
     struct replays *all = &s->shard->replays;
     if (s->shard->now_ms >= all->flush_renew_ms) {
@@ -203,7 +203,7 @@ static bool flush_admit(struct session *s, struct list *first, const struct list
     struct replay_scan scan = {
         .shard = s->shard, .steps = all->flush_steps, .is_preview = true, .fn = flush_measure, .ctx = &size};
     bool fits = s->partition ? session_partition(s)->has_room : !s->shard->persist.has_failed;
-    for (struct list *l = first; fits && l != end; l = l->next) {
+    for (struct list *l = items->next; fits && l != items; l = l->next) {
         fits = replay_item_scan(container_of(l, struct replay_item, link), &scan) == RETAINED_SCAN_DONE &&
                scan.steps;
         scan.steps -= fits; /* a filter without a wildcard takes no step of its own */
@@ -227,17 +227,14 @@ static bool flush_send(void *replay, struct subscription *sub, struct bytes reco
     return true;
 }
 
-bool replay_flush(struct replay *r, struct replay_item *only)
+bool replay_flush(struct replay *r)
 {
-    struct list *l = only ? &only->link : r->items.list.next;
-    const struct list *end = only ? l->next : &r->items.list;
     struct replay_scan scan = {
         .shard = r->conn->shard, .steps = FLUSH_STEPS_A_SECOND, .fn = flush_send, .ctx = r};
-    if (!flush_admit(r->items.session, l, end))
+    if (!flush_admit(r->items.session, &r->items.list))
         return false;
-    while (l != end) {
+    list_each_safe (l, &r->items.list) {
         struct replay_item *it = container_of(l, struct replay_item, link);
-        l = l->next;
         if (replay_item_scan(it, &scan) != RETAINED_SCAN_DONE) {
             replay_on_moved(r, it);
             replay_touch(r);

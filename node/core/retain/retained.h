@@ -43,8 +43,8 @@ void retained_delete(struct shard *sh, struct bytes topic);
 void replay_add(struct conn *c, struct subscription *sub);
 /* Takes a subscription that goes away out of the replay. */
 void replay_del(const struct subscription *sub);
-/* The client is about to unsubscribe from the filter. Its retained messages count as buffered, and are still
- * delivered (MQTT 5.0, 3.10.4), unless they are too many for the session's queue. */
+/* The client is about to unsubscribe from the filter. Retained messages that wait only for the SUBACK
+ * leave now, as many as there is room for. */
 void replay_on_unsubscribe(struct conn *c, struct bytes filter);
 /* Sends as many as there is room for. */
 void replay_run(struct conn *c);

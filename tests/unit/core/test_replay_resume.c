@@ -334,19 +334,20 @@ static void what_waits_has_a_bounded_size(void **state)
     }
 }
 
-static void an_unsubscribe_lets_the_rest_come(void **state)
+static void an_unsubscribe_ends_the_retained_messages(void **state)
 {
     uint8_t packet[16];
     (void)state;
     for (unsigned i = 0; i < 2; i++) {
         struct scene *x = scene_new(&keeper, FEW, 1);
-        x->b->settings.queue_len_max = i ? FEW : 2 * FEW;
         client_send(&x->s, 0xa2, packet, put_text(be16_put(packet, 2), "t/#"));
         publish(x, QOS1, 0, "b");
-        crash(x);
-        resume(x);
+        if (i) {
+            crash(x);
+            resume(x);
+        }
         receive(x, ALL);
-        assert_int_equal(x->retained_n, i ? x->b->settings.inflight_max + 1 : FEW);
+        assert_int_equal(x->retained_n, x->b->settings.inflight_max + 1);
         assert_int_equal(x->live_n, 0);
         scene_free(x);
     }
@@ -383,7 +384,7 @@ int main(void)
         cmocka_unit_test(too_many_retained_messages_stay_in_the_store),
         cmocka_unit_test(the_wait_has_a_deadline),
         cmocka_unit_test(what_waits_has_a_bounded_size),
-        cmocka_unit_test(an_unsubscribe_lets_the_rest_come),
+        cmocka_unit_test(an_unsubscribe_ends_the_retained_messages),
         cmocka_unit_test(a_publish_between_two_subscribes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
