@@ -12,7 +12,7 @@ static const struct alarm_help queue_alarms[] = {
         {
             "Queues",
             "queue_filling/CLIENTID",
-            LEVEL_WARNING,
+            LEVEL_HINT,
             "A client that is connected, or was within 15 minutes, has used half of the space for its queue.",
             "Start the client, or let it read faster: `covey ctl why client CLIENTID` says what it waits "
             "for. "

@@ -68,6 +68,7 @@ class DefaultQueues(PartitionCase):
         self.burst(node, 3200, size=1000)
         until(lambda: "queue_filling/back/end+1" in node.cli("ctl", "health").stdout, 30, node.log)
         self.assertEqual(node.counted("messages.dropped.queue_full"), 0)
+        self.assertEqual(node.cli("ctl", "health").returncode, 0)
         self.burst(node, 3000, size=1000)
         until(lambda: "queue_full/back/end+1" in node.cli("ctl", "health").stdout, 30, node.log)
         health = node.cli("ctl", "health")
