@@ -30,6 +30,7 @@ struct admin_reload {
     struct password_cost password_cost;
     const struct backup_conf *backup;
     struct sso_conf sso;
+    bool health_needs_redundancy;
     uint32_t login_methods;
 };
 

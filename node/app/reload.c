@@ -59,6 +59,7 @@ static void settings_show(struct reload *r)
     r->result.password_cost.passes = r->now->conf->auth.argon2_passes;
     r->result.backup = &r->now->conf->backup;
     r->result.sso = sso_conf_of(r->now->conf);
+    r->result.health_needs_redundancy = r->now->conf->cluster.health_needs_redundancy;
     r->result.login_methods = login_methods_of(r->now->conf);
     r->scrub.rate = r->now->conf->storage.scrub_rate;
     r->scrub.interval_ms = r->now->conf->storage.scrub_interval_ms;

@@ -7,6 +7,7 @@ import unittest
 from cluster import ClusterCase
 from harness import RELEASE_0_3_0, Node, released, until, wire
 from partitions import STORED
+from test_cluster_members import health
 from user_sources import Postgres, SourceCase, sha256
 from workers import GROUP, Workers, jobs_have, never, submit, work
 
@@ -131,7 +132,8 @@ class TestDirectories(Upgraded, ClusterCase):
         self.assertRegex(setting(node, WILLS), r"^false  # \S+:\d+$")
 
     def test_a_rolling_upgrade_disturbs_no_old_node_and_reaches_a_new_disk(self) -> None:
-        nodes = self.cluster(3, {"cluster.without_majority": "refuse", **jobs_have(max_attempts=2), "node.workers": 4}, start=False)
+        nodes = self.cluster(3, {"cluster.without_majority": "refuse", **jobs_have(max_attempts=2), "node.workers": 4},
+                             each={i: {"cluster.zone": zone} for i, zone in enumerate("aab")}, start=False)
         for node in nodes:
             node.program = released(RELEASE_0_3_0)
         nodes.start().await_state("safe")
@@ -151,6 +153,7 @@ class TestDirectories(Upgraded, ClusterCase):
             self.assertEqual([setting(node, key) for key in (PASSWORDS, STUCK)], ["false" + KEPT, "auto  # default"])
             self.check_will_of_banned_client(node, f"device{i}")
         self.check_runs_of_bad_job(nodes[2])
+        until(lambda: "zone_quorum/a" in health(nodes[0], "notices"), WAIT, nodes.log)
 
 
 if __name__ == "__main__":

@@ -299,6 +299,7 @@ struct config_cluster {
     uint64_t claim_timeout_ms;
     uint64_t forward_timeout_ms;
     uint64_t takeover_delay_ms;
+    bool health_needs_redundancy;
     uint64_t drain_delay_ms;
     uint64_t drain_rate; /* clients a second */
     uint64_t expect;     /* 0: auto */
