@@ -26,6 +26,7 @@ covey_library(NAME node_core SOURCES
   access/ruling.c
   access/tenant.c
   access/verdicts.c
+  access/verifier.c
   access/vet.c
   alias_in.c
   backlog/affinity.c
@@ -103,6 +104,7 @@ covey_library(NAME node_core SOURCES
   partition/tunnel/edge_deliver.c
   partition/tunnel/edge_relay.c
   partition/tunnel/edge_set.c
+  partition/tunnel/edge_verify.c
   partition/import/flush.c
   partition/gather.c
   partition/tunnel/hello.c

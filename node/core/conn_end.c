@@ -2,6 +2,7 @@
 #include "node/core/access/enhanced.h"
 #include "node/core/access/late.h"
 #include "node/core/access/login_order.h"
+#include "node/core/access/verifier.h"
 #include "node/core/history/reader.h"
 #include "node/core/session/qos0_wait.h"
 #include "node/core/access/parked.h"
@@ -33,6 +34,7 @@ void conn_fini(struct conn *c)
     wheel_stop(&c->timer);
     outbuf_fini(&c->out, &c->shard->outpool);
     enhanced_end(c);
+    verification_end(c);
     free(c->username);
     free(conn_extra(c)->identity);
     free(conn_extra(c)->auth_method);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate.h"
 #include "node/core/access/gate_ask.h"
+#include "node/core/access/gate_ident.h"
 #include "node/core/access/login_order.h"
 #include "node/core/access/mount_attrs.h"
+#include "node/core/access/verifier.h"
 #include "node/core/conn_i.h"
 #include "node/core/connack.h"
 #include "node/core/mount.h"
@@ -107,6 +109,7 @@ void connect_open_edge(struct conn *c, const struct connect *k, struct session *
     proxy->clean_start = k->clean_start;
     pace_init(c);
     gate_on_attach(proxy, c, 0);
+    verification_end(c);
     login_order_win(c);
     reviews_on_open(c);
 }
@@ -133,10 +136,13 @@ void connect_reopen(struct conn *c, const struct connect *k, struct session *s)
     conn_open(c, k, s->mount);
     session_take_flow(s, c, k);
     const struct own_rights stored = own_rights_of_session(s), now = own_rights_of_conn(c);
-    const bool is_stored =
-        s->ident && !s->ident->is_partial && s->ident->edge == edge_of(c) && own_rights_equal(&stored, &now);
+    const bool is_stored = s->ident && !s->ident->is_partial && s->ident->edge == edge_of(c) &&
+                           own_rights_equal(&stored, &now) &&
+                           (!verification_of(c)->verifier ||
+                            bytes_eq(gate_ident_verifier(s->ident), bytes_str(verification_of(c)->verifier)));
     s->will_granted |= c->will_asked == HOOK_SAID_ALLOW || c->will_asked == HOOK_RECALLED;
     gate_on_attach(s, c, edge_of(c));
+    verification_end(c);
     session_link(s, c);
     if (!is_stored) /* a leader of an older release has had the session, or the rights have changed */
         persist_session(s);
@@ -210,6 +216,8 @@ static struct session *session_get(struct conn *c, const struct connect *k, stru
     const bool has_other_attrs = s && mount_attrs_have_changed(s, c);
     if (has_other_attrs)
         will_drop(s);
+    if (s && is_of_deleted_user)
+        owner_log_replaced(s, c, k, who);
     if (s && (k->clean_start || is_of_deleted_user || is_remounted || has_other_attrs)) {
         COUNT(sh, SESSION_DISCARDED);
         session_end(s);
@@ -254,6 +262,7 @@ static void session_take_settings(struct session *s, struct conn *c, const struc
     will_renew(s, k);
     s->will_granted = is_will_granted;
     gate_on_attach(s, c, edge_of(c));
+    verification_end(c);
     s->since_ms = 0; /* its record says that it is online */
     s->reports_loss = c->shard->reports_losses && !s->partition;
     will_tell(s);

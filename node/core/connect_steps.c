@@ -6,7 +6,9 @@
 #include "node/core/access/gate.h"
 #include "node/core/access/gate_ask.h"
 #include "node/core/access/login_order.h"
+#include "node/core/access/parked.h"
 #include "node/core/access/tenant.h"
+#include "node/core/access/verifier.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/publication.h"
@@ -208,12 +210,31 @@ bool connect_will_asked(struct conn *c, struct connect *k, const uint8_t *body, 
     return connect_asked(c, k, body, n);
 }
 
+static void connect_verified(struct parked *p)
+{
+    connect_local(p->conn, p->body, p->n, verification_of(p->conn)->stamp);
+}
+
+static bool connect_here(struct conn *c, struct connect *k, struct bytes body, uint64_t stamp)
+{
+    const bool may_resume = !k->clean_start && k->client_id.n;
+    const struct bytes verifier =
+        verifier_to_check(may_resume ? session_find(c->shard, k->client_id) : NULL, c, k);
+    if (likely(!verifier.n))
+        return connect_accept(c, k, &(struct connack){0}, stamp);
+    verification_get(c)->go_on = connect_verified;
+    verification_get(c)->stamp = stamp;
+    login_order_add(c, client_id_bare(k->client_id));
+    vet_verify(c, k, body, verifier);
+    return c->state == CONN_NEW;
+}
+
 static bool connect_granted(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n,
                             uint64_t stamp)
 {
     if (c->shard->partitions && edge_begin(c, k, bytes_of(body, n), stamp))
         return true;
-    return connect_accept(c, k, &(struct connack){0}, stamp);
+    return connect_here(c, k, bytes_of(body, n), stamp);
 }
 
 bool connect_asked(struct conn *c, struct connect *k, const uint8_t *body, uint32_t n)
@@ -245,6 +266,6 @@ void connect_local(struct conn *c, uint8_t *body, uint32_t n, uint64_t stamp)
     if (ban_stops(c, &k))
         connect_refuse_banned(c);
     else
-        connect_accept(c, &k, &(struct connack){0}, stamp);
+        connect_here(c, &k, bytes_of(body, n), stamp);
     enhanced_end(c);
 }

@@ -121,7 +121,7 @@ static void put_session(struct inspect_buf *out, const struct session *s)
     r->version = s->version;
     r->clean_start = s->clean_start;
     r->holds_queue = holds_queue(s);
-    r->is_user_deleted = !s->conn && s->ident && s->ident->is_user_deleted;
+    r->is_user_deleted = !s->conn && s->ident && gate_ident_lacks_user(s->ident);
     if (s->q) {
         r->inflight = s->q->inflight;
         r->queued = s->q->queued;

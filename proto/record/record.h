@@ -19,8 +19,8 @@ enum owner_proof {
 /* The fields are those of Identity in record.proto. */
 struct record_identity {
     bool is_known;
-    bool is_superuser, has_acl, is_acl_whole, is_user_deleted;
-    struct bytes address, cert_name, listener, acl, login_name, attrs, mount_attrs;
+    bool is_superuser, has_acl, is_acl_whole, is_user_deleted, is_user_recreated;
+    struct bytes address, cert_name, listener, acl, login_name, attrs, mount_attrs, verifier;
     uint32_t attrs_digest;
     uint64_t edge, credential;
 };

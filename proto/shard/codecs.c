@@ -138,6 +138,11 @@ CODEC named_codec(struct codec *c, struct message_named *m)
     number_u64(c, &m->last_connection);
 }
 
+CODEC verify_codec(struct codec *c, struct message_verify *m)
+{
+    body_rest(c, &m->verifier);
+}
+
 CODEC packets_codec(struct codec *c, struct message_packets *m)
 {
     code_flag(c, 1, &m->has_more_retained);

@@ -161,6 +161,10 @@ struct message_named {
     bool has_session;
     uint64_t last_connection;
 };
+/* Ends a tunnel that was to open. The edge checks the CONNECT's password, and opens another one. */
+struct message_verify {
+    struct bytes verifier; /* node/core/access/verifier.h */
+};
 struct message_packets {
     bool has_more_retained;
     bool has_granted; /* as in struct session */
@@ -339,7 +343,8 @@ struct message_history_page {
     X(50, ROUTES_END, routes_end, routes)                 \
     X(51, HISTORY_READ, history_read, history_read)       \
     X(52, HISTORY_DELETE, history_delete, history_delete) \
-    X(53, HISTORY_PAGE, history_page, history_page)
+    X(53, HISTORY_PAGE, history_page, history_page)       \
+    X(54, VERIFY, verify, verify)
 
 enum message_kind {
 #define X(number, KIND, name, type) MESSAGE_##KIND = (number),

@@ -65,6 +65,15 @@ static void lines_check(const char *text, enum lookup_result result)
     acl_unref(a);
 }
 
+static void hash_check(const char *hash, struct bytes password)
+{
+    char *verifier = stored_hash_verifier(hash);
+    CHECK(verifier && stored_hash_verifier_is_valid(verifier));
+    if (!stored_hash_is_slow(hash))
+        CHECK(stored_hash_verify(verifier, password) || !stored_hash_verify(hash, password));
+    free(verifier);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     if (n < 3)
@@ -88,8 +97,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     struct source_user user;
     struct acl_lines lines = {0};
     shape_check(&dialect, name);
-    if (dialect_user(&d.lookup, &user) == LOOKUP_OK && !stored_hash_is_slow(user.hash))
-        (void)stored_hash_verify(user.hash, name);
+    if (dialect_user(&d.lookup, &user) == LOOKUP_OK)
+        hash_check(user.hash, name);
+    if (stored_hash_verifier_is_valid(template) && strncmp(template, "short$", 6) == 0)
+        (void)stored_hash_verify(template, name);
     dialect_superuser(&d.lookup, &user.is_superuser);
     acl_lines_put(&lines, "");
     const enum lookup_result result = dialect_acl(&d.lookup, &lines);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/auth/dialect/stored_hash.h"
 
+#include "node/auth/pwdigest.h"
 #include "node/auth/pwhash.h"
 #include "node/auth/pwtext.h"
+#include "node/auth/scram_verifier.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -12,7 +14,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-enum { PART_MAX = 1024, FIELDS_MAX = 5, ITERATIONS_MAX = 10000000, KEY_MIN = 8 };
+enum { PART_MAX = 1024, FIELDS_MAX = 5, ITERATIONS_MAX = 10000000, KEY_MIN = 8, SHORT_N = 4 };
 
 /* Decoded bytes: a salt, a digest or a key. */
 struct part {
@@ -231,7 +233,7 @@ bool stored_hash_is_slow(const char *text)
 }
 
 /* A plain password is compared by its digest too, so that the time says nothing about it. */
-static bool digest_verify(const struct bytes f[FIELDS_MAX], struct bytes password)
+static bool digest_verify(const struct bytes f[FIELDS_MAX], struct bytes password, bool is_short)
 {
     struct part prefix, suffix, stored;
     uint8_t got[EVP_MAX_MD_SIZE], of_plain[crypto_hash_sha256_BYTES];
@@ -246,6 +248,8 @@ static bool digest_verify(const struct bytes f[FIELDS_MAX], struct bytes passwor
                          EVP_DigestUpdate(ctx, suffix.p, suffix.n) == 1 &&
                          EVP_DigestFinal_ex(ctx, got, &n) == 1;
     EVP_MD_CTX_free(ctx);
+    if (is_short)
+        return is_made && stored.n == SHORT_N && sodium_memcmp(got, stored.p, SHORT_N) == 0;
     if (!md)
         crypto_hash_sha256(of_plain, stored.p, stored.n);
     const bool fits =
@@ -265,14 +269,37 @@ static bool pbkdf2_fields_verify(const struct bytes f[FIELDS_MAX], struct bytes 
            sodium_memcmp(got.p, key.p, key.n) == 0;
 }
 
+static bool scram_fields_verify(const struct bytes f[FIELDS_MAX], struct bytes password)
+{
+    struct part salt, key;
+    struct scram_verifier v = {.iterations = count_of(f[2])};
+    if (!hex_decode(&salt, f[3]) || salt.n > sizeof v.salt || !hex_decode(&key, f[4]) || key.n != SHORT_N ||
+        (password.n && memchr(password.p, 0, password.n)))
+        return false;
+    v.salt_n = (uint8_t)salt.n;
+    memcpy(v.salt, salt.p, salt.n);
+    const bool fits = scram_verifier_make(&v, password) && sodium_memcmp(v.stored_key, key.p, SHORT_N) == 0;
+    sodium_memzero(&v, sizeof v);
+    return fits;
+}
+
+static bool is_form(const struct bytes f[FIELDS_MAX], const char *name)
+{
+    return bytes_eq(f[0], bytes_str(name));
+}
+
 bool stored_hash_verify(const char *text, struct bytes password)
 {
     struct bytes f[FIELDS_MAX];
-    if (stored_hash_is_slow(text) && strncmp(text, "pbkdf2$", 7) != 0)
+    if (text[0] == '$')
         return pwhash_verify(text, password);
     if (fields_split(bytes_str(text), '$', f) != FIELDS_MAX)
         return false;
-    return stored_hash_is_slow(text) ? pbkdf2_fields_verify(f, password) : digest_verify(f, password);
+    if (is_form(f, "pbkdf2"))
+        return pbkdf2_fields_verify(f, password);
+    if (is_form(f, "scram"))
+        return scram_fields_verify(f, password);
+    return (is_form(f, "digest") || is_form(f, "short")) && digest_verify(f, password, is_form(f, "short"));
 }
 
 void stored_hash_describe(const char *text, char out[STORED_HASH_KIND_N])
@@ -288,4 +315,60 @@ void stored_hash_describe(const char *text, char out[STORED_HASH_KIND_N])
                  f[2].n   ? "salt before the password"
                  : f[3].n ? "salt behind the password"
                           : "no salt");
+}
+
+/* ---- verifiers ------------------------------------------------------------------------------------ */
+
+static char *short_text(struct bytes name, struct bytes prefix, struct bytes suffix, const uint8_t *digest)
+{
+    char head[32];
+    snprintf(head, sizeof head, "short$%.*s", (int)name.n, (const char *)name.p);
+    return text_new(head, (const struct bytes[]){prefix, suffix, bytes_of(digest, SHORT_N)}, 3);
+}
+
+static char *digest_shorten(const struct bytes f[FIELDS_MAX])
+{
+    struct part prefix, suffix, stored;
+    uint8_t of_plain[crypto_hash_sha256_BYTES];
+    if (!hex_decode(&prefix, f[2]) || !hex_decode(&suffix, f[3]) || !hex_decode(&stored, f[4]))
+        return NULL;
+    if (digest_find(f[1]))
+        return short_text(f[1], part_bytes(&prefix), part_bytes(&suffix), stored.p);
+    crypto_hash_sha256(of_plain, stored.p, stored.n);
+    sodium_memzero(&stored, sizeof stored);
+    return short_text(bytes_str("sha256"), part_bytes(&prefix), part_bytes(&suffix), of_plain);
+}
+
+char *stored_hash_verifier(const char *text)
+{
+    struct scram_verifier scram;
+    struct pwdigest d;
+    struct bytes f[FIELDS_MAX];
+    if (scram_verifier_is(text) && scram_verifier_parse(&scram, text)) {
+        const struct bytes parts[] = {bytes_of(scram.salt, scram.salt_n),
+                                      bytes_of(scram.stored_key, SHORT_N)};
+        char head[32];
+        snprintf(head, sizeof head, "scram$sha256$%u", (unsigned)scram.iterations);
+        return text_new(head, parts, array_len(parts));
+    }
+    if (pwdigest_of_mosquitto(&d, text))
+        return short_text(bytes_str(d.name), bytes_of(NULL, 0), bytes_of(d.salt, d.salt_n), d.digest);
+    if (text[0] == '$')
+        return mem_text(text);
+    if (fields_split(bytes_str(text), '$', f) != FIELDS_MAX)
+        return NULL;
+    return is_form(f, "pbkdf2") ? mem_dup(text, strlen(text) - f[4].n + (size_t)2 * KEY_MIN)
+                                : digest_shorten(f);
+}
+
+bool stored_hash_verifier_is_valid(const char *verifier)
+{
+    struct bytes f[FIELDS_MAX];
+    if (verifier[0] == '$')
+        return !pwhash_judge(verifier);
+    if (fields_split(bytes_str(verifier), '$', f) != FIELDS_MAX || !digest_find(f[1]))
+        return false;
+    if (is_form(f, "pbkdf2"))
+        return count_of(f[2]) && f[4].n == 2 * KEY_MIN;
+    return f[4].n == 2 * SHORT_N && (is_form(f, "short") || (is_form(f, "scram") && count_of(f[2])));
 }

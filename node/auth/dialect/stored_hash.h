@@ -41,4 +41,14 @@ enum { STORED_HASH_KIND_N = 64 };
 void stored_hash_describe(const char *text, char out[STORED_HASH_KIND_N]);
 void stored_hash_free(char *text); /* wipes it; NULL is fine */
 
+/* Returns the part of a hash that a session keeps to recognize its password (decision 125), from malloc(). A
+ * guess costs as much against this verifier as against the hash. A plain password, a digest and the keys of
+ * SCRAM may serve to log in somewhere, so only 32 bits of a digest or key remain:
+ *
+ *     short$NAME$PREFIX$SUFFIX$DIGEST
+ *     scram$sha256$ITERATIONS$SALT$STOREDKEY */
+char *stored_hash_verifier(const char *text);
+/* Returns true if stored_hash_verify() may be given this verifier, which can be any text. */
+bool stored_hash_verifier_is_valid(const char *verifier);
+
 #endif

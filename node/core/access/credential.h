@@ -58,10 +58,12 @@ static inline bool credential_is_local(struct credential c)
     return c.kind == CREDENTIAL_FILE || c.kind == CREDENTIAL_BUILT_IN;
 }
 
-/* Returns true if `now` belongs to a new user who has the name of a deleted one. A user who is restored with
- * the same hash is the same user, and so is one who has moved to another method or source. `is_deleted`: a
- * review has found the deletion. The built-in database shows it also without one. */
-static inline bool credential_is_of_new_user(struct credential old, bool is_deleted, struct credential now)
+/* Returns true if `now` belongs to a user who has the name of a deleted one, and another hash. Only a
+ * verifier (verifier.h) can then show that it is the same user. One who has moved to another method or source
+ * is the same user. `is_deleted`: a review has found the deletion. The built-in database shows it also
+ * without one. */
+static inline bool credential_may_be_of_new_user(struct credential old, bool is_deleted,
+                                                 struct credential now)
 {
     if (old.kind != now.kind || old.password == now.password)
         return false;

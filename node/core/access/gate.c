@@ -446,6 +446,8 @@ static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, 
     if (verdict.by != VERDICT_HIDDEN && verdict.by != VERDICT_TENANT && verdict.by != VERDICT_NO_USER &&
         (s->ident->is_partial || gate_is_foreign(sh, s) || session_attrs_are_outdated(s)))
         return true;
+    if (verdict.by == VERDICT_NO_USER && sh->reviews.finds_user_again(s))
+        return true;
     COUNT(sh, ACL_DENIED_DELIVERY); /* not logged: nobody did wrong */
     const char *why = refusal_why(sh, s->ident->own, verdict);
     note_session(s, JOURNAL_DELIVERY_DENIED, topic, 0, why);

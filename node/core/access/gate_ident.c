@@ -1,14 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/access/gate_ident.h"
 
+#include "proto/base/mem.h"
+
 #include <stdlib.h>
+
+static size_t mount_attrs_offset(const struct gate_ident *i)
+{
+    const size_t names_n = (size_t)i->cert_name_n + i->listener_n + 1 + i->login_name_n;
+    return names_n + (i->attrs_digest ? gate_ident_attrs(i).n + 1 : 0);
+}
 
 static struct bytes gate_ident_mount_attrs(const struct gate_ident *i)
 {
-    if (!i->has_mount_attrs)
-        return bytes_of(NULL, 0);
-    const size_t names_n = (size_t)i->cert_name_n + i->listener_n + 1 + i->login_name_n;
-    return bytes_str((const char *)i->text + names_n + (i->attrs_digest ? gate_ident_attrs(i).n + 1 : 0));
+    return i->has_mount_attrs ? bytes_str((const char *)i->text + mount_attrs_offset(i)) : bytes_of(NULL, 0);
+}
+
+static size_t verifier_offset(const struct gate_ident *i)
+{
+    return mount_attrs_offset(i) + (i->has_mount_attrs ? gate_ident_mount_attrs(i).n + 1 : 0);
+}
+
+struct bytes gate_ident_verifier(const struct gate_ident *i)
+{
+    return i && i->has_verifier ? bytes_str((const char *)i->text + verifier_offset(i)) : bytes_of(NULL, 0);
+}
+
+struct gate_ident *gate_ident_with_verifier(struct gate_ident *i, struct bytes verifier)
+{
+    const size_t at = verifier_offset(i);
+    i = mem_realloc(i, sizeof *i + at + verifier.n + 1);
+    *bytes_put(i->text + at, verifier) = 0;
+    i->has_verifier = true;
+    return i;
 }
 
 struct record_identity gate_ident_record(const struct gate_ident *i)
@@ -30,6 +54,8 @@ struct record_identity gate_ident_record(const struct gate_ident *i)
         .attrs = gate_ident_attrs(i),
         .mount_attrs = gate_ident_mount_attrs(i),
         .attrs_digest = i->attrs_digest,
+        .verifier = gate_ident_verifier(i),
+        .is_user_recreated = i->is_user_recreated,
         .is_user_deleted = i->is_user_deleted};
 }
 

@@ -19,10 +19,12 @@ struct gate_ident {
     uint16_t listener_n;
     uint16_t login_name_n;
     bool has_address : 1;
-    bool is_superuser : 1;     /* no rule concerns it */
-    bool is_partial : 1;       /* only its names are known: an older release has stored the session */
-    bool is_user_deleted : 1;  /* see struct own_rights */
-    bool has_mount_attrs : 1;  /* `text` ends with the list of mount_attrs.h and a NUL */
+    bool is_superuser : 1;    /* no rule concerns it */
+    bool is_partial : 1;      /* only its names are known: an older release has stored the session */
+    bool is_user_deleted : 1; /* see struct own_rights, also for the next */
+    bool is_user_recreated : 1;
+    bool has_mount_attrs : 1;  /* the list of mount_attrs.h and a NUL follow the attributes */
+    bool has_verifier : 1;     /* `text` ends with the verifier (verifier.h) and a NUL */
     uint8_t review_queues : 4; /* a bit for each enum review_lane_id in which the session waits */
     uint8_t next_queues : 4;   /* the same, for those that it enters after the review that is under way */
     uint32_t attrs_digest; /* see client_attrs.h; unless it is 0, the attributes and a NUL follow the names */
@@ -42,6 +44,15 @@ static inline struct bytes gate_ident_attrs(const struct gate_ident *i)
     return bytes_str((const char *)i->text + i->cert_name_n + i->listener_n + 1 + i->login_name_n);
 }
 
+/* Returns true if no login can reach the session, because no user has its name. */
+static inline bool gate_ident_lacks_user(const struct gate_ident *i)
+{
+    return i->is_user_deleted && !i->is_user_recreated;
+}
+
+struct bytes gate_ident_verifier(const struct gate_ident *i); /* i may be NULL */
+/* Returns i, perhaps at another address. `verifier` is no view of it. */
+struct gate_ident *gate_ident_with_verifier(struct gate_ident *i, struct bytes verifier);
 /* The stored part of an identity, as views. i may be NULL. */
 struct record_identity gate_ident_record(const struct gate_ident *i);
 void gate_ident_free(struct gate_ident *i); /* NULL is fine */

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/access/verifier.h"
 #include "node/core/conn.h"
 #include "node/core/access/client_attrs.h"
 #include "node/core/access/mount_attrs.h"
@@ -51,6 +52,7 @@ static void ident_set(struct session *s, const struct record_identity *r, struct
                              .has_mount_attrs = mount_attrs_n != 0,
                              .is_partial = !r->is_known,
                              .is_user_deleted = r->is_user_deleted,
+                             .is_user_recreated = r->is_user_recreated,
                              .credential = credential_unpack(r->credential),
                              .own = own};
     if (i->has_address)
@@ -62,6 +64,8 @@ static void ident_set(struct session *s, const struct record_identity *r, struct
         *bytes_put(end, r->attrs) = 0;
     if (mount_attrs_n)
         *bytes_put(end + attrs_n, r->mount_attrs) = 0;
+    if (r->verifier.n)
+        i = gate_ident_with_verifier(i, r->verifier);
     gate_ident_free(s->ident);
     s->ident = i;
 }
@@ -69,7 +73,8 @@ static void ident_set(struct session *s, const struct record_identity *r, struct
 static void ident_set_of_conn(struct session *s, const struct conn *c, uint64_t edge)
 {
     uint8_t address[ACL_ADDRESS_N];
-    char *mount_attrs = session_is_persistent(s) && !s->is_proxy ? mount_attrs_new(s, c) : NULL;
+    const bool is_stored = session_is_persistent(s) && !s->is_proxy;
+    char *mount_attrs = is_stored ? mount_attrs_new(s, c) : NULL;
     const struct record_identity r = {
         .is_known = true,
         .is_superuser = c->is_superuser,
@@ -78,6 +83,7 @@ static void ident_set_of_conn(struct session *s, const struct conn *c, uint64_t 
         .listener = listener_of(c),
         .attrs = conn_attrs(c),
         .mount_attrs = bytes_str(mount_attrs),
+        .verifier = bytes_str(is_stored ? verification_of(c)->verifier : NULL),
         .attrs_digest = attr_templates_digest(c->settings),
         .edge = edge,
         .credential = credential_pack(c->credential),
@@ -224,7 +230,7 @@ struct verdict gate_judge_topic(struct shard *sh, struct session *s, unsigned re
     struct acl_client c = gate_client(sh, s);
     if (is_hidden(sh, s, topic))
         return (struct verdict){.by = VERDICT_HIDDEN};
-    if (s->ident->is_user_deleted)
+    if (gate_ident_lacks_user(s->ident))
         return (struct verdict){.by = VERDICT_NO_USER};
     return s->ident->is_superuser ? of_superuser : judge_topic(sh, &c, s->ident->own, request, topic);
 }
@@ -236,7 +242,7 @@ struct verdict gate_judge_filter(struct shard *sh, struct session *s, unsigned r
     *is_whole = true;
     if (is_hidden(sh, s, filter))
         return (struct verdict){.by = VERDICT_HIDDEN};
-    if (s->ident->is_user_deleted)
+    if (gate_ident_lacks_user(s->ident))
         return (struct verdict){.by = VERDICT_NO_USER};
     return s->ident->is_superuser ? of_superuser
                                   : judge_filter(sh, &c, s->ident->own, request, filter, is_whole);

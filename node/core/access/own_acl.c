@@ -7,7 +7,7 @@
 
 struct own_rights own_rights_of_conn(const struct conn *c)
 {
-    return (struct own_rights){conn_extra(c)->acl, c->credential, c->is_superuser, false};
+    return (struct own_rights){conn_extra(c)->acl, c->credential, c->is_superuser, false, false};
 }
 
 struct own_rights own_rights_of_session(const struct session *s)
@@ -15,7 +15,8 @@ struct own_rights own_rights_of_session(const struct session *s)
     const struct gate_ident *i = s->ident;
     if (s->conn)
         return own_rights_of_conn(s->conn);
-    return i ? (struct own_rights){i->own, i->credential, i->is_superuser, i->is_user_deleted}
+    return i ? (struct own_rights){i->own, i->credential, i->is_superuser, i->is_user_deleted,
+                                   i->is_user_recreated}
              : (struct own_rights){0};
 }
 
@@ -23,6 +24,7 @@ bool own_rights_equal(const struct own_rights *a, const struct own_rights *b)
 {
     return credential_pack(a->credential) == credential_pack(b->credential) &&
            a->is_superuser == b->is_superuser && a->is_user_deleted == b->is_user_deleted &&
+           a->is_user_recreated == b->is_user_recreated &&
            (a->acl == b->acl || (a->acl && b->acl && bytes_eq(acl_text(a->acl), acl_text(b->acl))));
 }
 

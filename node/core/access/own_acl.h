@@ -16,6 +16,8 @@ struct own_rights {
     struct credential credential;
     bool is_superuser;
     bool is_user_deleted; /* the session may do nothing, and its connection ends */
+    /* With is_user_deleted: the name exists again, so the session queues until a login shows whose it is. */
+    bool is_user_recreated;
 };
 
 /* The ACL in the result is borrowed. */

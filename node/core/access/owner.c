@@ -4,6 +4,8 @@
 #include "node/auth/jwt.h"
 #include "node/core/access/own_acl.h"
 #include "node/core/access/tenant.h"
+#include "node/core/access/verifier.h"
+#include "node/core/shard_i.h"
 #include "node/rights/identity.h"
 #include "node/core/mount.h"
 #include "node/core/session/session.h"
@@ -124,8 +126,30 @@ bool owner_is_replaced(const struct session *s, const struct conn *c, const stru
     if (session_predates_tenants(s)) /* its subscriptions may lie outside the tenant */
         return true;
     if (bytes_eq(bytes_str(s->username), who->username))
-        return credential_is_of_new_user(has.credential, has.is_user_deleted, c->credential);
-    return has.is_user_deleted && (who->proof > OWNER_NOBODY || who->is_free);
+        return verification_finds_new_user(s, c);
+    return has.is_user_deleted && !has.is_user_recreated && (who->proof > OWNER_NOBODY || who->is_free);
+}
+
+static const char *replacement_reason(const struct session *s, const struct conn *c, const struct connect *k,
+                                      const struct owner *who)
+{
+    if (session_predates_tenants(s))
+        return "predates_tenants";
+    if (!bytes_eq(bytes_str(s->username), who->username))
+        return "other_user";
+    if (k->clean_start)
+        return "clean_start";
+    return verification_of(c)->checked ? "other_password" : "password_unknown";
+}
+
+void owner_log_replaced(const struct session *s, const struct conn *c, const struct connect *k,
+                        const struct owner *who)
+{
+    char id[LOG_ESCAPED_MAX], name[LOG_ESCAPED_MAX];
+    LOG(s->shard->node->conf.log, LOG_WARNING,
+        "session discarded for a new owner client_id=\"%s\" username=\"%s\" reason=%s",
+        log_escape(id, session_id(s)), log_escape(name, jwt_name_shown(bytes_str(s->username))),
+        replacement_reason(s, c, k, who));
 }
 
 void owner_set(struct session *s, const struct owner *who)

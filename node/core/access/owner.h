@@ -40,6 +40,9 @@ bool owner_lets(const struct session *s, const struct owner *who);
 /* Returns true if the session's user has been deleted, and `who`, the client of c, is somebody else. That
  * client may have the client id, and gets nothing of the session. */
 bool owner_is_replaced(const struct session *s, const struct conn *c, const struct owner *who);
+/* Logs that the session is discarded for that reason. */
+void owner_log_replaced(const struct session *s, const struct conn *c, const struct connect *k,
+                        const struct owner *who);
 /* who has the session from now on; its user name and mountpoint are set by the caller. */
 void owner_set(struct session *s, const struct owner *who);
 

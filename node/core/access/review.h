@@ -10,6 +10,7 @@
  * decides when a session gets a review. */
 
 #include "node/core/access/own_acl.h"
+#include "node/core/settings.h"
 #include "node/kit/ip_net.h"
 #include "proto/base/list.h"
 #include "proto/mqtt/reason.h"
@@ -21,6 +22,8 @@ struct review {
     struct bytes client_id, username, cert_name;
     struct bytes login_name;            /* the name in the CONNECT, which a user source may have replaced */
     struct bytes attrs, attr_templates; /* see client_attrs.h */
+    struct bytes verifier;              /* see verifier.h */
+    struct vet_chain methods;           /* see review_password_methods() */
     const char *listener;
     char address[IP_TEXT_N];
     uint32_t shard;
@@ -30,6 +33,7 @@ struct review {
 
     /* The present rights, which the answer changes. It has a reference to the ACL. */
     struct own_rights rights;
+    char *new_verifier;  /* of the user's present hash; NULL: the session keeps its own. Owned */
     const char *refusal; /* static; why the login would be refused now, or NULL */
     enum reason code;    /* for the DISCONNECT */
     bool is_incomplete;  /* a user source has failed, or has not been asked */
@@ -40,8 +44,15 @@ struct review {
     uint8_t data[];
 };
 
-/* Writes the question, with views of the session. The caller drops the reference to the ACL. */
+/* Writes the question, with views of the session. End it with review_fini(). */
 void review_fill(struct review *r, const struct session *s);
+void review_fini(struct review *r);
+/* Release 0.3.0 has stored no credentials. A review can find that of an offline session if each method of its
+ * listener looks users up by name. Returns those methods, or NULL for any other session. */
+const struct vet_chain *review_password_methods(const struct session *s);
+/* Returns true if the deleted user of an offline session has just been added again, which the session's own
+ * review has yet to find. Does no I/O, and changes nothing. */
+bool review_finds_user_again(const struct session *s);
 /* Returns true if a review without I/O refuses the login of a session whose will is due. Changes nothing. */
 bool review_stops_will(const struct session *s);
 /* Returns the question for vet_ops.review_later. The session has no other one under way. */

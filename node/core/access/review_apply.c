@@ -36,6 +36,7 @@ static void ident_rights_set(struct gate_ident *i, struct gate *g, const struct 
     i->credential = rights->credential;
     i->is_superuser = rights->is_superuser;
     i->is_user_deleted = rights->is_user_deleted;
+    i->is_user_recreated = rights->is_user_recreated;
     i->number = ++g->ident_next;
 }
 
@@ -59,6 +60,19 @@ void own_rights_set(struct session *s, const struct own_rights *rights)
         persist_session(s);
     else if (s->is_will_recorded)
         persist_will(s);
+}
+
+void session_verifier_set(struct session *s, const char *verifier)
+{
+    if (!verifier || !session_is_persistent(s))
+        return;
+    if (s->is_proxy) {
+        CHECK(s->conn);
+        edge_on_verifier(conn_extra(s->conn)->edge, verifier);
+    } else if (s->ident && !bytes_eq(gate_ident_verifier(s->ident), bytes_str(verifier))) {
+        s->ident = gate_ident_with_verifier(s->ident, bytes_str(verifier));
+        persist_session(s);
+    }
 }
 
 /* ---- answers ---- */
@@ -86,6 +100,7 @@ static void will_revoke(struct session *s)
 
 static void answer_apply(struct session *s, const struct review *r)
 {
+    session_verifier_set(s, r->new_verifier);
     if (r->refusal && s->conn) {
         /* The session's leader may be unable to find these out. */
         if ((r->rights.is_user_deleted || r->rights.credential.has_old_attrs) && s->expiry_s)
@@ -107,7 +122,7 @@ bool review_now(struct session *s)
     review_fill(&r, s);
     ops->review(ops->ctx, &r);
     answer_apply(s, &r);
-    acl_unref(r.rights.acl);
+    review_fini(&r);
     return !r.is_incomplete;
 }
 

@@ -9,6 +9,8 @@
 /* Gives the session and its connection other rights, for all packets and deliveries from now on. Tells those
  * who have a copy: the store, the keeper of the will, or the leader. The caller keeps its reference. */
 void own_rights_set(struct session *s, const struct own_rights *rights);
+/* Stores the verifier (verifier.h) of a persistent session. NULL changes nothing. */
+void session_verifier_set(struct session *s, const char *verifier);
 /* Reviews a session without I/O, and applies the answer. Returns false if user sources have to be asked too.
  * The session may end. */
 bool review_now(struct session *s);

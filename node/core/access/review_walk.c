@@ -53,13 +53,13 @@ static bool is_reviewed_here(const struct session *s)
         return false;
     if (s->conn ? s->conn->is_tunnel : s->is_proxy || s->awaits_edge)
         return false;
-    return own_rights_of_session(s).credential.kind != CREDENTIAL_UNKNOWN;
+    return own_rights_of_session(s).credential.kind != CREDENTIAL_UNKNOWN || review_password_methods(s);
 }
 
 bool review_needs_sources(const struct session *s)
 {
     const struct own_rights rights = own_rights_of_session(s);
-    return rights.credential.kind == CREDENTIAL_SOURCE ||
+    return rights.credential.kind == CREDENTIAL_SOURCE || review_password_methods(s) ||
            (s->shard->reviews.changes.has_acl_for_all && !rights.is_superuser) ||
            own_acl_token_text(rights.acl).n < acl_text(rights.acl).n;
 }
@@ -112,11 +112,6 @@ static void walk_start(struct shard *sh, enum review_lane_id id)
     l->began_ms = sh->now_ms;
 }
 
-static bool lane_is_idle(const struct review_lane *l)
-{
-    return !l->must_wrap && l->at >= l->end;
-}
-
 static uint32_t walk_next(struct shard *sh, struct review_lane *l)
 {
     const uint32_t place = l->at++;
@@ -124,7 +119,7 @@ static uint32_t walk_next(struct shard *sh, struct review_lane *l)
         l->must_wrap = false;
         l->at = 0;
     }
-    if (lane_is_idle(l)) {
+    if (review_lane_is_idle(l)) {
         l->at = l->end = 0;
         l->ended_ms = sh->now_ms;
         /* usual_ms at most doubles, so that a stall of a source causes no long pause. */
@@ -150,7 +145,8 @@ static struct session *lane_next(struct shard *sh, enum review_lane_id id)
     if (!s || !is_reviewed_here(s))
         return NULL;
     if (id == REVIEW_LOCAL)
-        return credential_is_local(own_rights_of_session(s).credential) ? s : NULL;
+        return credential_is_local(own_rights_of_session(s).credential) || review_password_methods(s) ? s
+                                                                                                      : NULL;
     return is_queue || ((id == REVIEW_CONNECTED) == (s->conn != NULL) && review_needs_sources(s)) ? s : NULL;
 }
 
@@ -192,7 +188,7 @@ static void on_next_slice(struct shard *sh, void *unused)
 
 static bool lane_may_go_on(const struct review_lane *l)
 {
-    return !lane_is_idle(l) && l->under_way + l->failed < WINDOW;
+    return !review_lane_is_idle(l) && l->under_way + l->failed < WINDOW;
 }
 
 static void lane_run(struct shard *sh, enum review_lane_id id)
@@ -255,9 +251,9 @@ static void intervals_check(struct shard *sh)
     struct reviews *v = &sh->reviews;
     const struct review_lane *connected = &v->lanes[REVIEW_CONNECTED], *stored = &v->lanes[REVIEW_STORED];
     const uint64_t interval_ms = v->changes.interval_ms;
-    if (interval_ms && lane_is_idle(connected) && sh->now_ms >= connected->began_ms + interval_ms)
+    if (interval_ms && review_lane_is_idle(connected) && sh->now_ms >= connected->began_ms + interval_ms)
         walk_start(sh, REVIEW_CONNECTED);
-    if (interval_ms && lane_is_idle(stored) && sh->now_ms >= stored->began_ms + interval_ms &&
+    if (interval_ms && review_lane_is_idle(stored) && sh->now_ms >= stored->began_ms + interval_ms &&
         sh->now_ms >= stored->ended_ms + STORED_PAUSE * stored->usual_ms)
         walk_start(sh, REVIEW_STORED);
     if (sh->now_ms >= v->retry_ms) {
@@ -320,13 +316,16 @@ void reviews_on_open(const struct conn *c)
 }
 
 /* A review may have ended the connection, and only a review of the session finds out whether its user is
- * deleted. Or a walk has left the session to its edge, whose own walk has come too late. */
+ * deleted. Or a walk has left the session to its edge, whose own walk has come too late. Or an edge of an
+ * earlier release has sent no verifier. */
 void reviews_on_detach(struct session *s, const struct conn *c)
 {
     const struct shard *sh = s->shard;
     if (!s->expiry_s || !is_reviewed_here(s))
         return;
     if (c->end == CONN_END_EXPIRED || c->end == CONN_END_KICKED ||
+        (c->is_tunnel && !gate_ident_verifier(s->ident).n &&
+         (c->credential.password || review_password_methods(s))) ||
         (sh->now_ms < sh->reviews.users_settled_ms && credential_is_local(c->credential)) ||
         (sh->now_ms < sh->reviews.sources_settled_ms && review_needs_sources(s)))
         queue_add(s, REVIEW_DUE);
@@ -397,6 +396,7 @@ void reviews_refresh(struct shard *sh, void *refresh)
 void reviews_init(struct reviews *v)
 {
     list_init(&v->denials);
+    v->finds_user_again = review_finds_user_again;
 }
 
 void reviews_fini(struct reviews *v)

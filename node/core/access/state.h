@@ -52,10 +52,17 @@ struct review_lane {
     uint32_t under_way, failed; /* questions; the failed ones since the last tick */
 };
 
+static inline bool review_lane_is_idle(const struct review_lane *l)
+{
+    return !l->must_wrap && l->at >= l->end;
+}
+
 struct reviews {
     struct vet_changes changes;
     struct review_lane lanes[REVIEW_LANES];
     struct list denials; /* packets that wait, the oldest first; see review_denial.h */
+    /* review_finds_user_again(), for the gate, on which reviews depend. */
+    bool (*finds_user_again)(const struct session *s);
     uint64_t retry_ms;
     uint64_t users_settled_ms, sources_settled_ms; /* until then, the last change counts as recent */
     uint8_t round;                                 /* counts the changes and the requests */

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/access/verifier.h"
 #include "node/core/access/vet.h"
 #include "node/auth/attr_templates.h"
 #include "node/core/access/client_attrs.h"
@@ -23,7 +24,8 @@ void vet_answer_fini(struct vet_answer *a)
     free(a->username);
     acl_unref(a->acl);
     free(a->login_values);
-    a->username = a->login_values = NULL;
+    free(a->verifier);
+    a->username = a->login_values = a->verifier = NULL;
     a->acl = NULL;
 }
 
@@ -234,6 +236,10 @@ bool vet_take(struct conn *c, struct connect *k, uint8_t *body, uint32_t n, stru
         return connect_refuse(c, a->code, a->text);
     }
     free(a->login_values);
+    if (a->verifier && (!k->clean_start || connect_expiry_s(c->settings, k)))
+        verification_get(c)->verifier = a->verifier;
+    else
+        free(a->verifier);
     c->username = a->username;
     if (a->until_ms || a->acl) {
         conn_extra_get(c)->until_ms = own_time_of(c->shard->node, a->until_ms);
@@ -268,11 +274,41 @@ bool vet_begin(struct conn *c, struct connect *k, uint8_t *body, uint32_t n)
     return true;
 }
 
+void vet_verify(struct conn *c, const struct connect *k, struct bytes body, struct bytes verifier)
+{
+    const struct vet_ops *ops = c->shard->node->conf.vet;
+    const struct vet_ask ask = ask_of(c, k);
+    struct verification *v = verification_get(c);
+    if (!ops || !ops->verify) {
+        connect_refuse(c, RC_SERVER_UNAVAILABLE, NULL);
+        return;
+    }
+    free(v->checked);
+    v->checked = mem_dup(verifier.p, verifier.n);
+    v->password_fits = false;
+    struct parked *p = parked_new(&c->shard->vets.waiting, c, ask.token, body.p, body.n);
+    ops->verify(ops->ctx, &ask, verifier, &p->is_gone);
+}
+
+static void on_verified(struct parked *p, const struct vet_answer *a)
+{
+    struct conn *c = p->conn;
+    verification_get(c)->password_fits = a->verdict == VET_ACCEPT;
+    if (a->verdict == VET_REFUSE) {
+        connect_again(c->shard, p->body, p->n);
+        connect_refuse(c, a->code, a->text);
+    } else {
+        verification_of(c)->go_on(p);
+    }
+}
+
 void vet_on_answer(struct shard *sh, struct vet_answer *a)
 {
     struct parked *p = parked_take(&sh->vets.waiting, a->token);
     count_asked(sh, a);
-    if (p && p->conn) {
+    if (p && p->conn && verification_of(p->conn)->checked) {
+        on_verified(p, a);
+    } else if (p && p->conn) {
         struct connect k = connect_again(sh, p->body, p->n);
         vet_take(p->conn, &k, p->body, p->n, a);
         if (p->conn->state != CONN_NEW)

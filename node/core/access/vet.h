@@ -62,6 +62,7 @@ struct vet_answer {
     struct acl *acl;         /* rules about it (acl_parse_own()); NULL: none. A reference, the receiver's */
     struct credential credential; /* with VET_ACCEPT; zeros, if the method cannot look a user up by name */
     char *login_values;     /* see node/auth/attr_templates.h; NULL: none. From malloc(), the receiver's */
+    char *verifier;         /* see verifier.h; NULL: none. From malloc(), the receiver's */
     bool ignores_name;      /* with VET_ACCEPT: the method would have admitted any user name */
     bool has_source_rights; /* vet_ops.rights has nothing to add */
 };
@@ -94,6 +95,10 @@ struct vet_ops {
     /* Adds the rights from user sources to an answer that admits the client, or makes it a refusal. Returns
      * true if it has taken the answer, and goes on as ask() does after VET_WAIT. */
     bool (*rights)(void *ctx, const struct vet_ask *q, struct vet_answer *a, uint32_t **is_gone);
+    /* Checks the password against a session's verifier (verifier.h), and goes on as ask() does after
+     * VET_WAIT. The verdict is VET_ACCEPT if it fits, VET_NEXT if it does not, and VET_REFUSE if it was not
+     * checked. */
+    void (*verify)(void *ctx, const struct vet_ask *q, struct bytes verifier, uint32_t **is_gone);
     /* Any shard's thread; answers at once: VET_CONTINUE or VET_ACCEPT with a reply, or VET_REFUSE.
      * out->username is set as soon as it is known. *x is NULL at the first step, and afterwards for
      * scram_free(). */
@@ -115,6 +120,9 @@ bool vet_begin(struct conn *c, struct connect *k, uint8_t *body, uint32_t n);
 /* The answer about a CONNECT: goes on with connect_vetted(), or refuses. k looks into body. Takes
  * what is the receiver's. False: the connection is closing. */
 bool vet_take(struct conn *c, struct connect *k, uint8_t *body, uint32_t n, struct vet_answer *a);
+/* Parks an authenticated CONNECT until its password has been checked against a session's verifier. It then
+ * goes on with `go_on` of its struct verification. */
+void vet_verify(struct conn *c, const struct connect *k, struct bytes body, struct bytes verifier);
 /* Keeps the name in the CONNECT if a user source has replaced it, because a review asks for that name. */
 void vet_login_name_keep(struct conn *c, const struct connect *k);
 /* Counts the answer and, when it refuses, logs it. client_id, username: as the client says. */

@@ -423,6 +423,7 @@ void partitions_on_frame(struct shard *sh, struct shard_frame *frame)
         [MESSAGE_EDGE_CREDIT] = tunnel_on_message,
         [MESSAGE_EDGE_RESET] = tunnel_on_message,
         [MESSAGE_NAMED] = edge_on_message,
+        [MESSAGE_VERIFY] = edge_on_message,
         [MESSAGE_DISCARDED] = edge_on_message,
         [MESSAGE_PACKETS] = edge_on_message,
         [MESSAGE_CLOSE] = edge_on_message,

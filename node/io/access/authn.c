@@ -72,6 +72,7 @@ enum err authn_new(struct authn **out, const struct authn_conf *conf)
     a->ops = (struct vet_ops){.ctx = a,
                               .ask = authn_on_ask,
                               .rights = authn_on_rights,
+                              .verify = authn_on_verify,
                               .scram = on_scram,
                               .scram_free = authn_scram_free,
                               .changes = authn_changes,

@@ -23,6 +23,7 @@ static enum vet_verdict password_accept(enum vet_step step, const struct registr
                                         struct vet_answer *out)
 {
     out->is_superuser = u->is_superuser;
+    out->verifier = stored_hash_verifier(u->hash);
     out->credential =
         step == VET_DATABASE ? credential_of_built_in(u->hash, u->created) : credential_of_file(u->hash);
     return VET_ACCEPT;

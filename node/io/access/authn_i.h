@@ -44,6 +44,7 @@ void authn_files_unref(struct authn *a, struct authn_files *f);
 /* authn_job.c: the entries of vet_ops that may queue a job, and what the pools call with one. */
 enum vet_verdict authn_on_ask(void *ctx, const struct vet_ask *q, struct vet_answer *out, uint32_t **is_gone);
 bool authn_on_rights(void *ctx, const struct vet_ask *q, struct vet_answer *answer, uint32_t **is_gone);
+void authn_on_verify(void *ctx, const struct vet_ask *q, struct bytes verifier, uint32_t **is_gone);
 void authn_on_password_job(void *ctx, struct pool_job *p);
 void authn_on_jwks_fetched(void *ctx, struct pool_job *p, bool has_fetched);
 void authn_on_request_job(void *ctx, struct pool_job *p);

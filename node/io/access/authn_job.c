@@ -7,6 +7,7 @@
 #include "node/io/access/authn_jwt.h"
 #include "node/io/access/authn_plugins.h"
 #include "node/io/access/authn_sources.h"
+#include "node/io/access/hasher.h"
 #include "node/io/access/hook_pool.h"
 #include "node/io/access/jwks.h"
 #include "node/io/access/pool.h"
@@ -34,6 +35,7 @@ struct job {
     struct identity *identity;
     struct vet_answer answer;
     struct source_login login;
+    char *verifier;   /* of vet_ops.verify, which runs no chain; else NULL. Owned */
     bool is_admitted; /* the chain is through, and only the rights are missing */
     uint8_t data[];
 };
@@ -70,6 +72,7 @@ static void job_free(void *arg)
     struct job *j = arg;
     sodium_memzero(j->data, j->n);
     source_user_fini(&j->login.user);
+    free(j->verifier);
     free(j->identity);
     free(j);
 }
@@ -97,6 +100,19 @@ static bool is_at(const struct job *j, enum vet_step step)
 static void on_plugins_said(void *arg, enum vet_verdict v);
 static void job_answer(struct authn *a, struct job *j, enum vet_verdict v);
 
+/* As job_push(), for the threads that check passwords. */
+static bool password_job_push(struct authn *a, struct job *j, enum vet_verdict *v)
+{
+    static const char busy[] = "Too many clients wait for their passwords to be checked";
+    struct pool_job *out = pool_push_evicting(a->passwords, &j->pooled);
+    struct job *refused = out ? container_of(out, struct job, pooled) : NULL;
+    if (refused == j)
+        *v = authn_refuse(&j->answer, RC_SERVER_BUSY, busy);
+    else if (refused)
+        job_answer(a, refused, authn_refuse(&refused->answer, RC_SERVER_BUSY, busy));
+    return refused != j;
+}
+
 /* Into the queue of the step that it has come to. False: it is still the caller's, and *v is what it means
  * that no more can wait there. */
 static bool job_push(struct authn *a, struct job *j, enum vet_verdict *v)
@@ -110,16 +126,8 @@ static bool job_push(struct authn *a, struct job *j, enum vet_verdict *v)
         *v = authn_sources_push(&a->sources, &j->pooled, &j->answer);
         return *v == VET_WAIT;
     }
-    if (!is_at(j, VET_HTTP)) {
-        static const char busy[] = "Too many clients wait for their passwords to be checked";
-        struct pool_job *out = pool_push_evicting(a->passwords, &j->pooled);
-        struct job *refused = out ? container_of(out, struct job, pooled) : NULL;
-        if (refused == j)
-            *v = authn_refuse(&j->answer, RC_SERVER_BUSY, busy);
-        else if (refused)
-            job_answer(a, refused, authn_refuse(&refused->answer, RC_SERVER_BUSY, busy));
-        return refused != j;
-    }
+    if (!is_at(j, VET_HTTP))
+        return password_job_push(a, j, v);
     struct hook_pool *p = hook_pools_take(&a->http);
     bool is_taken = p && hook_pool_push(p, &j->pooled);
     if (!is_taken)
@@ -183,10 +191,22 @@ static void on_plugins_said(void *arg, enum vet_verdict v)
         job_answer(a, j, v);
 }
 
+static enum vet_verdict job_verify(struct authn *a, struct job *j)
+{
+    if (__atomic_load_n(&j->is_gone, __ATOMIC_RELAXED))
+        return VET_REFUSE;
+    const bool fits =
+        stored_hash_verifier_is_valid(j->verifier) && hasher_verify(a->hasher, j->verifier, j->ask.password);
+    return fits ? VET_ACCEPT : VET_NEXT;
+}
+
 void authn_on_password_job(void *ctx, struct pool_job *p)
 {
     struct job *j = container_of(p, struct job, pooled);
-    job_run(ctx, j, &(struct pace){.has_time = true, .login = &j->login, .miss = j->miss});
+    if (j->verifier)
+        job_answer(ctx, j, job_verify(ctx, j));
+    else
+        job_run(ctx, j, &(struct pace){.has_time = true, .login = &j->login, .miss = j->miss});
 }
 
 /* The job goes back to the password threads, which check its token again. */
@@ -254,4 +274,14 @@ bool authn_on_rights(void *ctx, const struct vet_ask *q, struct vet_answer *answ
     answer->verdict = authn_refuse(answer, RC_SERVER_BUSY, "Too many clients wait for a user source");
     job_free(j);
     return false;
+}
+
+void authn_on_verify(void *ctx, const struct vet_ask *q, struct bytes verifier, uint32_t **is_gone)
+{
+    struct job *j = job_new(q, 0);
+    enum vet_verdict v = VET_WAIT;
+    j->verifier = mem_dup(verifier.p, verifier.n);
+    *is_gone = &j->is_gone;
+    if (!password_job_push(ctx, j, &v))
+        job_answer(ctx, j, v);
 }

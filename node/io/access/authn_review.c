@@ -8,6 +8,7 @@
 #include "node/io/access/credentials.h"
 #include "node/io/devices/registry.h"
 #include "proto/base/clock.h"
+#include "proto/base/mem.h"
 
 #include <stdlib.h>
 
@@ -35,6 +36,7 @@ struct reviewer {
     struct review *review;
     struct inquiry inquiry; /* its set is NULL if there are sources, and this thread may not ask them */
     char *login_values;     /* of the user that a source has found; owned */
+    char *verifier;         /* of the user that was found last; owned */
 };
 
 /* ---- the user ---- */
@@ -42,6 +44,12 @@ struct reviewer {
 static struct user_now user_is(enum user_state state)
 {
     return (struct user_now){.state = state, .source = SOURCES_MAX};
+}
+
+static void verifier_keep(struct reviewer *j, char *verifier)
+{
+    free(j->verifier);
+    j->verifier = verifier;
 }
 
 static uint64_t file_user_key(struct bytes name, struct credential credential)
@@ -58,29 +66,33 @@ static bool has_left_file(const struct reviewer *j)
     return has_left;
 }
 
-static struct user_now user_in_file(const struct reviewer *j)
+static struct user_now user_in_file(struct reviewer *j)
 {
     const struct review *r = j->review;
     struct authn_files *files = authn_files_ref(j->authn);
     const struct authn_users *file = authn_files_users(files, r->listener, r->username);
     const struct user *found = file ? users_find(&file->users, r->username) : NULL;
     struct user_now u = user_is(found ? USER_FOUND : file ? USER_ABSENT : USER_NO_METHOD);
-    if (found)
+    if (found) {
         u.credential = credential_of_file(found->hash);
+        verifier_keep(j, stored_hash_verifier(found->hash));
+    }
     authn_files_unref(j->authn, files);
     return u;
 }
 
 /* Without a tombstone, the user of an offline session may be one that this node has not heard of yet. */
-static struct user_now user_built_in(const struct reviewer *j, bool is_home)
+static struct user_now user_built_in(struct reviewer *j, bool is_home)
 {
     struct registry *registry = j->authn->registry;
     struct registry_account account;
     if (!registry || registry_state(registry) != REGISTRY_CURRENT)
         return user_is(USER_UNSURE);
-    if (registry_account_find(registry, j->review->username, &account))
+    if (registry_account_find(registry, j->review->username, &account)) {
+        verifier_keep(j, stored_hash_verifier(account.hash));
         return (struct user_now){USER_FOUND, credential_of_built_in(account.hash, account.created),
                                  account.is_superuser, SOURCES_MAX};
+    }
     return user_is(!is_home || j->review->is_connected ||
                            registry_has_user_place(registry, j->review->username)
                        ? USER_ABSENT
@@ -105,6 +117,7 @@ static struct user_now user_in_source(struct reviewer *j, uint32_t at, enum sour
         u.state = USER_UNSURE; /* the row is that of the login, so the settings are wrong */
     else if (result == LOOKUP_NO_USER || result == LOOKUP_REFUSED)
         u.state = result == LOOKUP_NO_USER ? USER_ABSENT : USER_REFUSED;
+    verifier_keep(j, verifier_of_source(&found));
     free(j->login_values);
     j->login_values = found.login_values;
     found.login_values = NULL;
@@ -132,21 +145,43 @@ static struct user_now user_at_home(struct reviewer *j)
     return home == SOURCES_MAX ? user_is(USER_NO_METHOD) : user_in_source(j, home, SOURCE_CACHE_RENEW);
 }
 
-/* Looks for a user who may have moved to another method or source. */
-static struct user_now user_elsewhere(struct reviewer *j, uint32_t home)
+static struct user_now user_in_other_sources(struct reviewer *j, uint32_t home)
 {
-    const enum credential_kind kind = j->review->rights.credential.kind;
     const struct source_set *set = j->inquiry.set;
-    struct user_now u = kind == CREDENTIAL_FILE ? user_is(USER_ABSENT) : user_in_file(j);
-    if (u.state != USER_FOUND && kind != CREDENTIAL_BUILT_IN)
-        u = user_built_in(j, false);
-    if (u.state == USER_FOUND)
-        return u;
-    u = user_is(set ? USER_ABSENT : USER_UNREAD);
+    struct user_now u = user_is(set ? USER_ABSENT : USER_UNREAD);
     for (uint32_t at = 0; set && at < set->confs.n && u.state == USER_ABSENT; at++)
         if (at != home && set->confs.v[at].has_users)
             u = user_in_source(j, at, SOURCE_CACHE_WRITE);
     return u;
+}
+
+/* Looks for a user who may have moved to another method or source. */
+static struct user_now user_elsewhere(struct reviewer *j, uint32_t home)
+{
+    const enum credential_kind kind = j->review->rights.credential.kind;
+    struct user_now u = kind == CREDENTIAL_FILE ? user_is(USER_ABSENT) : user_in_file(j);
+    if (u.state != USER_FOUND && kind != CREDENTIAL_BUILT_IN)
+        u = user_built_in(j, false);
+    return u.state == USER_FOUND ? u : user_in_other_sources(j, home);
+}
+
+/* Gives a session without a credential that of the user whom a login would find. */
+static void credential_find(struct reviewer *j)
+{
+    struct review *r = j->review;
+    struct user_now u = user_is(USER_ABSENT);
+    for (uint32_t i = 0; i < r->methods.n && (u.state == USER_ABSENT || u.state == USER_NO_METHOD); i++)
+        u = r->methods.step[i] == VET_PASSWORD_FILE ? user_in_file(j)
+            : r->methods.step[i] == VET_DATABASE    ? user_built_in(j, false)
+                                                    : user_in_other_sources(j, SOURCES_MAX);
+    const bool awaits_registry = u.state == USER_UNSURE && u.source == SOURCES_MAX;
+    r->is_incomplete =
+        j->inquiry.set && j->inquiry.set->confs.n && (u.state == USER_UNREAD || awaits_registry);
+    if (u.state != USER_FOUND)
+        return;
+    r->rights.credential = u.credential;
+    r->new_verifier = j->verifier;
+    j->verifier = NULL;
 }
 
 /* ---- the verdict ---- */
@@ -184,6 +219,7 @@ static void deletion_apply(const struct reviewer *j, bool is_sure)
     if (kind == CREDENTIAL_BUILT_IN)
         r->code = RC_ADMINISTRATIVE_ACTION;
     r->rights.is_user_deleted |= is_sure;
+    r->rights.is_user_recreated &= !is_sure;
 }
 
 static bool ends_at_password_change(const struct reviewer *j)
@@ -202,7 +238,9 @@ static bool absence_judge(struct reviewer *j, struct user_now *u)
     *u = user_elsewhere(j, u->source);
     if (u->state == USER_FOUND && had.password && u->credential.password == had.password)
         return true;
-    r->is_incomplete = u->state == USER_UNREAD && !r->is_connected && !r->rights.is_user_deleted;
+    r->is_incomplete = u->state == USER_UNREAD && !r->is_connected &&
+                       (!r->rights.is_user_deleted || r->rights.is_user_recreated);
+    r->rights.is_user_recreated |= r->rights.is_user_deleted && u->state == USER_FOUND;
     if (has_method)
         deletion_apply(j, u->state == USER_ABSENT);
     else if (r->is_connected && (had.kind == CREDENTIAL_SOURCE || ends_at_password_change(j)))
@@ -211,6 +249,18 @@ static bool absence_judge(struct reviewer *j, struct user_now *u)
         return false;
     *u = user_is(USER_UNSURE);
     return true;
+}
+
+/* The name of a deleted user has another hash, perhaps of the same password. Returns true if the session is
+ * to queue, by the rights of that user, until a login shows which it is. */
+static bool recreation_apply(const struct reviewer *j)
+{
+    struct review *r = j->review;
+    char *verifier = mem_dup(r->verifier.p, r->verifier.n);
+    deletion_apply(j, true);
+    r->rights.is_user_recreated = !r->is_connected && stored_hash_verifier_is_valid(verifier);
+    free(verifier);
+    return r->rights.is_user_recreated;
 }
 
 /* Returns true if the client's rights are to be those of *u. An offline session follows them also after a
@@ -229,10 +279,14 @@ static bool user_judge(struct reviewer *j, struct user_now *u)
         u->is_superuser = r->rights.is_superuser;
         return u->state == USER_UNSURE;
     }
-    if (credential_is_of_new_user(*had, r->rights.is_user_deleted, u->credential)) {
-        deletion_apply(j, true);
-        return false;
+    if (credential_may_be_of_new_user(*had, r->rights.is_user_deleted, u->credential)) {
+        if (!r->verifier.n || !bytes_eq(r->verifier, bytes_str(j->verifier)))
+            return recreation_apply(j);
+        had->origin = u->credential.origin;
     }
+    r->rights.is_user_deleted = r->rights.is_user_recreated = false;
+    r->new_verifier = j->verifier;
+    j->verifier = NULL;
     if (had->password && u->credential.password && had->password != u->credential.password) {
         if (ends_at_password_change(j))
             review_refuse(r, "The user's password has been changed");
@@ -241,7 +295,6 @@ static bool user_judge(struct reviewer *j, struct user_now *u)
     had->kind = u->credential.kind;
     had->origin = u->credential.origin;
     had->password = had->password ? had->password : u->credential.password;
-    r->rights.is_user_deleted = false;
     return true;
 }
 
@@ -349,7 +402,11 @@ static void login_review(struct authn *a, struct source_set *set, struct review 
                                                         [LOGIN_CERT_NAME] = r->cert_name,
                                                         [LOGIN_ATTRS] = r->attrs,
                                                         [LOGIN_ATTR_TEMPLATES] = r->attr_templates}}};
-    login_judge(&j);
+    if (r->rights.credential.kind == CREDENTIAL_UNKNOWN)
+        credential_find(&j);
+    else
+        login_judge(&j);
+    free(j.verifier);
     free(j.login_values);
 }
 

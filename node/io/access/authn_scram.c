@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/access/authn_scram.h"
 
+#include "node/auth/dialect/stored_hash.h"
 #include "node/auth/scram.h"
 #include "node/io/access/credentials.h"
 #include "proto/base/check.h"
@@ -13,6 +14,7 @@ enum { NONCE_BYTES = 18, NONCE_TEXT_N = 24 };
 struct vet_scram {
     struct scram scram;
     struct credential credential;
+    char *session_verifier; /* see node/core/access/verifier.h; owned */
     uint32_t name_n;
     char name[]; /* ends with NUL */
 };
@@ -34,8 +36,7 @@ static const char nobody[] =
 /* That of the user, or one as if there were such a user. The same is done for everybody: how long it takes
  * says nothing. */
 static enum scram_user verifier_find(struct scram_verifier *out, const struct users *users,
-                                     const uint8_t seed[SCRAM_KEY_N], struct bytes name,
-                                     struct credential *credential)
+                                     const uint8_t seed[SCRAM_KEY_N], struct bytes name, struct vet_scram *x)
 {
     struct scram_verifier invented, real;
     const struct user *u = users_find(users, name);
@@ -44,7 +45,8 @@ static enum scram_user verifier_find(struct scram_verifier *out, const struct us
     scram_verifier_invent(&invented, users->has_scram_seed ? users->scram_seed : seed, name,
                           &users->scram_kinds);
     *out = is_real ? real : invented;
-    *credential = credential_of_file(is_real ? u->hash : nobody);
+    x->session_verifier = stored_hash_verifier(is_real ? u->hash : nobody);
+    x->credential = credential_of_file(is_real ? u->hash : nobody);
     return is_real ? SCRAM_USER_REAL : SCRAM_USER_INVENTED;
 }
 
@@ -67,7 +69,7 @@ static enum vet_verdict first(const struct authn_files *files, const uint8_t see
     sodium_bin2base64(nonce, sizeof nonce, random, sizeof random, sodium_base64_VARIANT_ORIGINAL);
     const struct authn_users *file = authn_files_users(files, q->listener, name);
     *x = mem_alloc(sizeof **x + f.name_n + 1);
-    enum scram_user user = verifier_find(&v, &file->users, seed, name, &(*x)->credential);
+    enum scram_user user = verifier_find(&v, &file->users, seed, name, *x);
     (*x)->name_n = f.name_n;
     memcpy((*x)->name, f.name, f.name_n + 1);
     reply->n = scram_begin(&(*x)->scram, &f, &v, user, bytes_str(nonce), (char *)reply->data);
@@ -81,6 +83,8 @@ static enum vet_verdict last(const struct vet_scram_ask *q, struct vet_scram *x,
     switch (scram_finish(&x->scram, q->data, (char *)reply->data, &reply->n)) {
     case SCRAM_OK:
         out->credential = x->credential;
+        out->verifier = x->session_verifier;
+        x->session_verifier = NULL;
         return VET_ACCEPT;
     case SCRAM_WRONG:
         return refuse(out, RC_BAD_USER_NAME_OR_PASSWORD, "Bad user name or password");
@@ -104,7 +108,9 @@ enum vet_verdict authn_scram(const struct authn_files *files, const uint8_t seed
 
 void authn_scram_free(struct vet_scram *x)
 {
-    if (x)
-        sodium_memzero(x, sizeof *x);
+    if (!x)
+        return;
+    free(x->session_verifier);
+    sodium_memzero(x, sizeof *x);
     free(x);
 }

@@ -54,6 +54,7 @@ static enum vet_verdict login_end(struct authn_sources *a, struct source_login *
         out->username = pending->user.name;
         out->is_superuser = pending->user.is_superuser;
         out->credential = pending->credential;
+        out->verifier = verifier_of_source(&pending->user);
         out->login_values = pending->user.login_values;
         out->ignores_name = !pending->user.is_name_checked;
         pending->user.name = pending->user.login_values = NULL;

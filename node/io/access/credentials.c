@@ -3,6 +3,7 @@
 
 #include "node/auth/dialect/dialect.h"
 #include "node/kit/merge.h"
+#include "proto/base/mem.h"
 
 static uint32_t password_of(const char *hash)
 {
@@ -34,4 +35,11 @@ struct credential credential_of_source(const char *source, const struct source_u
     return (struct credential){.kind = CREDENTIAL_SOURCE,
                                .password = password_of(user->revision),
                                .origin = credential_origin_of(source) & CREDENTIAL_ORIGIN_MASK};
+}
+
+char *verifier_of_source(const struct source_user *user)
+{
+    if (user->hash)
+        return stored_hash_verifier(user->hash);
+    return user->revision && !user->has_unusable_hash ? mem_text(user->revision) : NULL;
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/auth/dialect/stored_hash.h"
 #include "node/auth/pwdigest.h"
 #include "node/auth/pwhash.h"
 
@@ -8,6 +9,7 @@
 #include <cmocka.h>
 #include <sodium.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 /* All of "secret", made by Python's hashlib and crypt. */
 static const char *const hashes[] = {
@@ -104,6 +106,50 @@ static void what_is_no_hash_is_refused(void **state)
     assert_non_null(pwhash_judge(longer));
 }
 
+/* `expected` may be NULL. */
+static void verifier_check(const char *hash, const char *expected)
+{
+    char *verifier = stored_hash_verifier(hash);
+    assert_true(stored_hash_verify(hash, bytes_str("secret")));
+    assert_true(stored_hash_verifier_is_valid(verifier));
+    assert_true(stored_hash_verify(verifier, bytes_str("secret")));
+    assert_false(stored_hash_verify(verifier, bytes_str("secrets")));
+    assert_false(stored_hash_verify(verifier, bytes_of("secret\0", 7)));
+    assert_false(stored_hash_verify(verifier, bytes_of(NULL, 0)));
+    if (expected)
+        assert_string_equal(verifier, expected);
+    free(verifier);
+}
+
+/* Sessions store these texts. */
+static void a_verifier_fits_the_password_of_its_hash(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < sizeof hashes / sizeof hashes[0]; i++)
+        verifier_check(hashes[i], NULL);
+    verifier_check(hashes[3], "scram$sha256$4096$303132333435363738396162$6d82bf9c");
+    verifier_check(hashes[5], "short$sha512$$303132333435363738396162$a845e2a5");
+    verifier_check("digest$plain$$$736563726574", "short$sha256$$$2bb80d53");
+    verifier_check("digest$md5$61$$ca0592699869b673cb281e4966372494", "short$md5$61$$ca059269");
+    verifier_check("pbkdf2$sha$2$61$4dd8d600c3f3a41399ae2c582c394e489ee4f442",
+                   "pbkdf2$sha$2$61$4dd8d600c3f3a413");
+}
+
+static void a_damaged_verifier_is_not_valid(void **state)
+{
+    static const char *const damaged[] = {"",
+                                          "$",
+                                          "0123abcd",
+                                          "short$sha256$$$",
+                                          "short$plain$$$2bb80d53",
+                                          "pbkdf2$sha$2$61$",
+                                          "pbkdf2$sha$0$61$0011223344556677",
+                                          "scram$sha256$99999999999$61$00112233"};
+    (void)state;
+    for (size_t i = 0; i < sizeof damaged / sizeof *damaged; i++)
+        assert_false(stored_hash_verifier_is_valid(damaged[i]));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -111,6 +157,8 @@ int main(void)
         cmocka_unit_test(own_hashes_are_checked),
         cmocka_unit_test(digests_are_hardened),
         cmocka_unit_test(what_is_no_hash_is_refused),
+        cmocka_unit_test(a_verifier_fits_the_password_of_its_hash),
+        cmocka_unit_test(a_damaged_verifier_is_not_valid),
     };
     return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -311,13 +311,14 @@ static void a_new_user_is_told_from_a_restored_one(void **state)
     const struct credential moved = {.kind = CREDENTIAL_SOURCE, .origin = 2, .password = 2};
     const struct credential first = {.kind = CREDENTIAL_BUILT_IN, .password = 1};
     const struct credential second = {.kind = CREDENTIAL_BUILT_IN, .origin = 7, .password = 2};
-    assert_true(credential_is_of_new_user(row, true, other_row));
-    assert_false(credential_is_of_new_user(row, false, other_row));
-    assert_false(credential_is_of_new_user(row, true, row));
-    assert_false(credential_is_of_new_user(row, true, moved));
-    assert_false(credential_is_of_new_user(row, true, second));
-    assert_true(credential_is_of_new_user(first, false, second));
-    assert_false(credential_is_of_new_user(second, false, first)); /* from a backup, without its lineage */
+    assert_true(credential_may_be_of_new_user(row, true, other_row));
+    assert_false(credential_may_be_of_new_user(row, false, other_row));
+    assert_false(credential_may_be_of_new_user(row, true, row));
+    assert_false(credential_may_be_of_new_user(row, true, moved));
+    assert_false(credential_may_be_of_new_user(row, true, second));
+    assert_true(credential_may_be_of_new_user(first, false, second));
+    assert_false(
+        credential_may_be_of_new_user(second, false, first)); /* from a backup, without its lineage */
 }
 
 static void a_credential_keeps_its_stored_form(void **state)

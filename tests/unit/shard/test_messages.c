@@ -98,6 +98,7 @@ static void tunnels_pin(void)
     PIN(HEAD("0e", "00", "02", "00"), edge_credit, .bytes = 2);
     PIN(HEAD("0f", "00", "00", "00"), edge_reset, 0);
     PIN(HEAD("10", "01", "02", "00"), named, .has_session = true, .last_connection = 2);
+    PIN(HEAD("36", "00", "00", "02") "6263", verify, .verifier = bc);
     PIN(HEAD("11", "00", "00", "00"), discarded, 0);
     PIN(HEAD("12", "02", "00", "00"), packets, .has_granted = true);
     PIN(HEAD("12", "01", "02", "01") "61", packets, .has_more_retained = true, .passed = 2, .packets = a);

@@ -19,8 +19,6 @@
 #include "proto/base/mem.h"
 #include "proto/rpc/version.h"
 
-enum { CONNACK_WAIT_MS = 5000 };
-
 static const char no_leader[] = "The nodes that store this session do not answer";
 
 /* The effect that a CONNECT is to have on the stored session. */
@@ -114,7 +112,8 @@ void edge_try(struct edge *e)
     struct shard *sh = e->shard;
     uint32_t peer = leader_link(sh, e->partition);
     edge_drop_stale(e);
-    if (e->end.id || waits_for_routes(e) || peer == LINKS || leader_is_too_old(e, peer) ||
+    if (e->end.id || edge_is_verifying(e) || waits_for_routes(e) || peer == LINKS ||
+        leader_is_too_old(e, peer) ||
         (e->state == EDGE_ASKING && importer_holds_back(sh, session_id(e->proxy))))
         return;
     e->decides = link_has_verdicts(sh->partitions, peer);
@@ -409,6 +408,9 @@ void edge_on_message(struct shard *sh, const struct shard_message *m)
         tunnel_lose(e);
     } else if (m->kind == MESSAGE_NAMED && e->state == EDGE_ASKING) {
         on_named(e, m);
+    } else if (m->kind == MESSAGE_VERIFY && e->state == EDGE_OPENING) {
+        tunnel_lose(e);
+        edge_verify(e, m->verify.verifier);
     } else if (m->kind == MESSAGE_DISCARDED && e->state == EDGE_DISCARDING) {
         go_local(e);
     } else if (m->kind == MESSAGE_PACKETS && e->state >= EDGE_OPENING) {
@@ -469,6 +471,6 @@ static bool outage_apply(struct edge *e)
 
 void edge_tick(struct edge *e)
 {
-    if ((e->state != EDGE_ASKING || outage_apply(e)) && is_overdue(e))
+    if (!edge_is_verifying(e) && (e->state != EDGE_ASKING || outage_apply(e)) && is_overdue(e))
         on_deadline(e);
 }

@@ -47,6 +47,15 @@ void edge_try(struct edge *e);
 void edge_tick(struct edge *e);
 void edge_free(struct edge *e);
 
+/* ---- edge_verify.c: see access/verifier.h ---- */
+
+/* Has the CONNECT's password checked for the leader. While that check runs, the edge has no tunnel and no
+ * deadline. May free the edge. */
+void edge_verify(struct edge *e, struct bytes verifier);
+bool edge_is_verifying(const struct edge *e);
+/* A review of the open connection has found this verifier, which the leader is to store if it is new. */
+void edge_on_verifier(struct edge *e, const char *verifier);
+
 /* ---- edge_relay.c ---- */
 
 /* Whether a packet of the client is for the leader. AUTH never is. PINGREQ is when other packets have gone

@@ -93,6 +93,7 @@ static void login_put(Covey__Tunnel__Hello *m, Covey__Tunnel__Identity *identity
     const struct conn_extra *x = conn_extra(c);
     m->username = c->username;
     m->attrs = x->attrs;
+    m->verifier = verification_of(c)->verifier;
     m->has_is_address_counted = m->is_address_counted = c->is_address_counted;
     m->has_will_asked = c->will_asked != 0;
     m->will_asked = c->will_asked;
@@ -163,6 +164,19 @@ struct bytes hello_with_rights(struct bytes encoded, const struct conn *c, bool 
     return out;
 }
 
+struct bytes hello_with_verification(struct bytes encoded, const struct verification *v)
+{
+    Covey__Tunnel__Hello *old = covey__tunnel__hello__unpack(NULL, encoded.n, encoded.p);
+    CHECK(old != NULL); /* hello_new() has made it */
+    Covey__Tunnel__Hello m = *old;
+    m.verifier = v->verifier;
+    m.checked_verifier = v->checked;
+    m.has_password_fits = m.password_fits = v->password_fits;
+    const struct bytes out = proto_pack(&m.base);
+    covey__tunnel__hello__free_unpacked(old, NULL);
+    return out;
+}
+
 /* ---- at the leader ---- */
 
 static struct bytes optional_bytes(protobuf_c_boolean is_there, ProtobufCBinaryData d)
@@ -181,6 +195,7 @@ bool hello_read(struct hello *h, struct bytes encoded)
                         .connack = {.assigned_client_id = bytes_from(m->assigned_id),
                                     .auth_method = optional_bytes(m->has_auth_method, m->auth_method),
                                     .auth_data = optional_bytes(m->has_auth_data, m->auth_data)},
+                        .verifier = m->verifier,
                         .held = m};
     if (m->connect.len && decode_connect(m->connect.data, (uint32_t)m->connect.len, &h->connect, &fault))
         h->client_id = h->connect.client_id.n ? h->connect.client_id : h->connack.assigned_client_id;
@@ -299,6 +314,11 @@ bool hello_conn_init(struct shard *sh, const struct hello *h, struct tunnel *t)
     conn_set_identity(c, m->identity ? identity_of(m->identity) : NULL);
     if (m->attrs)
         conn_extra_get(c)->attrs = mem_text(m->attrs);
+    if (m->verifier || m->checked_verifier)
+        *verification_get(c) =
+            (struct verification){.verifier = m->verifier ? mem_text(m->verifier) : NULL,
+                                  .checked = m->checked_verifier ? mem_text(m->checked_verifier) : NULL,
+                                  .password_fits = m->password_fits != 0};
     if (rights.acl)
         conn_extra_get(c)->acl = rights.acl;
     return true;

@@ -6,6 +6,7 @@
  * on with it. */
 
 #include "node/core/access/own_acl.h"
+#include "node/core/access/verifier.h"
 #include "node/core/partition/state.h"
 #include "node/core/partition/tunnel/state.h"
 #include "proto/mqtt/packet.h"
@@ -27,6 +28,8 @@ struct bytes hello_new(const struct conn *c, const struct connect *k, struct byt
 struct bytes hello_with_wait(struct bytes encoded, uint32_t waited_ms);
 /* Copies a Hello, with the rights that c has now. The result is from malloc(). */
 struct bytes hello_with_rights(struct bytes encoded, const struct conn *c, bool is_user_deleted);
+/* Copies a Hello, with the texts that v has. The result is from malloc(). */
+struct bytes hello_with_verification(struct bytes encoded, const struct verification *v);
 
 struct hello {
     uint64_t connection;
@@ -34,6 +37,7 @@ struct hello {
     struct bytes client_id;
     struct connect connect;
     struct connack connack; /* the parts that the edge has decided */
+    const char *verifier;   /* NULL: none */
     void *held;
 };
 

@@ -13,6 +13,8 @@ struct pidset;
 /* Bytes that either end of a tunnel may send before the other one has given credit for them. */
 enum { TUNNEL_WINDOW_BYTES = 256 << 10, TUNNEL_CREDIT_BYTES = TUNNEL_WINDOW_BYTES / 4 };
 
+enum { CONNACK_WAIT_MS = 5000 /* for which an edge waits for the leader */ };
+
 enum edge_state { EDGE_ASKING, EDGE_DISCARDING, EDGE_OPENING, EDGE_OPEN, EDGE_CLOSED };
 
 /* The client's end of a tunnel, see edge.h. */

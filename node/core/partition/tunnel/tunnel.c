@@ -333,6 +333,7 @@ static void rights_take(struct conn *c, const struct message_rights *m)
     struct own_rights rights;
     if (c->state != CONN_OPEN || !hello_read(&hello, m->hello))
         return;
+    session_verifier_set(c->session, hello.verifier);
     if (hello_rights(&hello, &rights))
         own_rights_set(c->session, &rights);
     acl_unref(rights.acl);

@@ -17,6 +17,7 @@
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
+#include "proto/rpc/version.h"
 
 /* ---- going on with a connection ---- */
 
@@ -120,8 +121,27 @@ static void discard(struct tunnel *t, struct hello *hello)
     tunnel_finish(t, MESSAGE_DISCARDED);
 }
 
+/* Only the edge has the password. One of an earlier release cannot check it, so the session waits for a login
+ * at another node. */
+static void verify_ask(struct tunnel *t, struct bytes verifier)
+{
+    struct shard *sh = t->conn.shard;
+    if (t->end.peer != LINK_SELF && !(sh->partitions->links[t->end.peer].features & RPC_FEATURE_VERIFIERS)) {
+        connect_refuse(&t->conn, RC_USE_ANOTHER_SERVER,
+                       "The cluster is being upgraded: use another node, or try again");
+        return;
+    }
+    SEND(sh, &t->end, verify, .verifier = verifier);
+    tunnel_drop(t);
+}
+
 static void connect(struct tunnel *t, const struct session *s, struct hello *hello)
 {
+    const struct bytes verifier = verifier_to_check(s, &t->conn, &hello->connect);
+    if (verifier.n) {
+        verify_ask(t, verifier);
+        return;
+    }
     if (s && s->conn &&
         s->connection == hello->connection) /* the edge has lost this tunnel, and asks again */
         tunnel_drop(tunnel_of(s->conn));
