@@ -32,6 +32,9 @@ unsigned presence_get(const struct admin_env *env, struct bytes client_id)
     shard_ask(env->conf.io, home, on_question, &q);
     if (of_partition != home)
         shard_ask(env->conf.io, of_partition, on_question, &q);
+    const uint32_t of_former = node_former_partition_shard(env->conf.node, client_id);
+    if (of_former != home && of_former != of_partition)
+        shard_ask(env->conf.io, of_former, on_question, &q);
     return q.bits;
 }
 

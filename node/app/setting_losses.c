@@ -3,10 +3,12 @@
 
 #include "node/admin/kit/json.h"
 #include "node/admin/settings/cost_count.h"
+#include "node/app/config/config_arena.h"
 #include "node/bridge/conf.h"
 #include "node/core/history/definition.h"
 #include "node/io/io.h"
 #include "proto/base/check.h"
+#include "proto/base/tenant_id.h"
 #include "proto/topic/topic.h"
 
 #include <unistd.h>
@@ -249,13 +251,35 @@ static json_t *histories_changed(const struct config *now, const struct config *
     return json_pack("{so so so}", "limits", limits, "hidden", hidden, "open", open);
 }
 
+static bool config_has_tenants(const struct config *conf)
+{
+    for (size_t i = 0; i < conf->listeners_n; i++)
+        if (conf->listeners[i].has_tenants)
+            return true;
+    return false;
+}
+
+static json_t *ids_reserved(const struct config *now, const struct config *next)
+{
+    const struct settings before = {.histories = now->history_definitions, .histories_n = now->histories_n};
+    json_t *ids = json_object();
+    if (config_has_tenants(next) && !config_has_tenants(now))
+        json_put(ids, TENANT_ID_PREFIX, json_true());
+    for (uint32_t i = 0; i < next->histories_n; i++) {
+        const char *name = next->history_definitions[i].name;
+        if (!history_definition_find(&before, bytes_str(name)))
+            json_put(ids, config_arena_printf(next->arena, HISTORY_PREFIX "%s", name), json_true());
+    }
+    return ids;
+}
+
 static json_t *losses_between(const struct config *now, const struct config *next)
 {
     json_t *listeners = json_object();
     for (const struct config_listener *l = now->listeners; l < now->listeners + now->listeners_n; l++)
         json_put(listeners, l->id, listener_losses(now, next, l));
-    return json_pack("{so so so so so so so so sb}", "listeners", listeners, "histories",
-                     histories_changed(now, next), "user_sources",
+    return json_pack("{so so so so so so so so so sb}", "listeners", listeners, "reserved_ids",
+                     ids_reserved(now, next), "histories", histories_changed(now, next), "user_sources",
                      members_lost(now->user_sources, next->user_sources, source_has_users), "bridges",
                      members_lost(now->bridges, next->bridges, bridge_is_enabled), "groups",
                      members_lost(now->shared_groups, next->shared_groups, is_there), "discarding_bridges",

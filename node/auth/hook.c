@@ -6,6 +6,7 @@
 #include "proto/base/json_escape.h"
 #include "proto/base/mem.h"
 #include "proto/base/placeholder.h"
+#include "proto/base/tenant_id.h"
 #include "proto/topic/placeholders.h"
 #include "proto/topic/utf8.h"
 
@@ -48,7 +49,8 @@ static struct filling placeholder_at(const char *text, const struct hook_values 
     if (*text != '$')
         return (struct filling){0};
     if (placeholder_parse(bytes_str(text), PLACEHOLDERS_OF_REQUEST, &p)) {
-        const struct client_values client = {.client_id = v->client_id,
+        const struct client_values client = {.client_id =
+                                                 client_id_own(v->client_id, attrs_tenant(v->attrs).n),
                                              .username = v->username,
                                              .peerhost = v->peerhost,
                                              .cert_name = v->cert_common_name,

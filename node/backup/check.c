@@ -20,7 +20,7 @@ static bool session_check(struct backup_tally *t, struct bytes entry)
         return false;
     const bool has_id = r.client_id.n && r.client_id.n <= UINT16_MAX;
     t->backlogs += bytes_starts(r.client_id, bytes_str(BACKLOG_ID_PREFIX));
-    t->is_history = client_id_is_history(r.client_id);
+    t->is_history = record_session_is_history(&r);
     t->histories += t->is_history;
     /* As at a node's start: the time of a session without a stamp does not count. */
     t->is_expired = r.stamp && r.offline_since_ms && r.expiry_s != SECONDS_FOREVER &&

@@ -187,7 +187,7 @@ static bool session_add(struct scan *s, uint64_t number, struct bytes value)
     struct record_session r;
     if (!record_session_read(&r, value))
         return false;
-    const bool has_queue = !s->skips_history || !client_id_is_history(r.client_id);
+    const bool has_queue = !s->skips_history || !record_session_is_history(&r);
     *s->at = (struct scan_position){
         .session = number, .queue_end = has_queue ? 0 : QUEUE_LEFT_OUT, .table = STORE_SUBS};
     record_session_shift(&r, s->ahead_ms);

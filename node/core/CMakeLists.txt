@@ -19,6 +19,7 @@ covey_library(NAME node_core SOURCES
   access/own_acl.c
   access/owner.c
   access/parked.c
+  access/reserved_id.c
   access/review.c
   access/review_apply.c
   access/review_denial.c

@@ -235,6 +235,7 @@ static struct session *session_get(struct conn *c, const struct connect *k, stru
     c->out_held |= sh->persist.has_failed && connect_expiry_s(c->settings, k) > 0;
     COUNT(sh, SESSION_CREATED);
     s = session_new_in(sh, partition_of(c), id, 0);
+    s->has_tenant = c->settings->has_tenants;
     c->out_held |= persist_is_ending(s); /* by this CONNECT, or an earlier one */
     return s;
 }
@@ -293,8 +294,10 @@ bool connect_mount_check(struct conn *c, const struct connect *k, struct bytes i
 bool connect_will_decide(struct conn *c, struct connect *k, struct bytes id, bool *is_granted)
 {
     struct bytes username = connect_username(c, k);
-    k->will.topic = points_topic(
-        c->shard, (struct told_topic){.topic = k->will.topic, .client_id = id, .username = username});
+    k->will.topic =
+        points_topic(c->shard, (struct told_topic){.topic = k->will.topic,
+                                                   .client_id = client_id_own(id, c->settings->has_tenants),
+                                                   .username = username});
     const char *denied = gate_will(c, id, username, &k->will, is_granted);
     return !denied || connect_refuse(c, RC_NOT_AUTHORIZED, denied);
 }
@@ -394,7 +397,7 @@ bool connect_accept(struct conn *c, struct connect *k, const struct connack *dec
         id = id.n ? id : connect_id_assign(c->shard, assigned);
         a.assigned_client_id = id; /* [MQTT-3.1.3-7] */
     }
-    a.assigned_client_id = client_id_bare(a.assigned_client_id);
+    a.assigned_client_id = client_id_own(a.assigned_client_id, set->has_tenants);
     const char *why;
     bool will_granted = false;
     struct mount *mount = mount_new(c->shard, set->mountpoint, c, id, connect_username(c, k), &a.code, &why);

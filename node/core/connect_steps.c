@@ -7,6 +7,7 @@
 #include "node/core/access/gate_ask.h"
 #include "node/core/access/login_order.h"
 #include "node/core/access/parked.h"
+#include "node/core/access/reserved_id.h"
 #include "node/core/access/tenant.h"
 #include "node/core/access/verifier.h"
 #include "node/core/conn_i.h"
@@ -22,19 +23,15 @@
 #include <stdlib.h>
 
 /* Returns why a client of this listener may not use the id, or NULL if it may. */
-static const char *client_id_reservation(const struct settings *set, struct bytes id)
+static const char *client_id_reservation(const struct conn *c, struct bytes id)
 {
     static const char for_backlogs[] =
         "Client Identifiers that begin with " BACKLOG_ID_PREFIX " are reserved for shared subscriptions";
-    if (client_id_is_bridge(id) && !set->is_for_bridges)
+    if (client_id_is_bridge(id) && !c->settings->is_for_bridges)
         return "Client Identifiers that begin with " BRIDGE_ID_PREFIX " are reserved for bridges";
     if (client_id_is_backlog(id))
         return for_backlogs;
-    if (client_id_has_tenant_prefix(id))
-        return "Client Identifiers that begin with " TENANT_ID_PREFIX " are reserved for tenants";
-    if (client_id_is_history(id))
-        return "Client Identifiers that begin with " HISTORY_PREFIX " are reserved for histories";
-    return NULL;
+    return unlikely(client_id_is_reservable(id)) ? reserved_id_refusal(c, id) : NULL;
 }
 
 /* The reason for which the listener's settings or the standard refuse this CONNECT; RC_SUCCESS: none. */
@@ -51,7 +48,7 @@ static enum reason connect_judge(const struct conn *c, const struct connect *k, 
         *text = "The Client Identifier is too long";
         return RC_CLIENT_ID_NOT_VALID;
     }
-    const char *reserved = client_id_reservation(set, k->client_id);
+    const char *reserved = client_id_reservation(c, k->client_id);
     if (reserved) {
         *text = reserved;
         return RC_CLIENT_ID_NOT_VALID;
@@ -191,7 +188,7 @@ bool connect_vetted(struct conn *c, struct connect *k, const uint8_t *body, uint
 {
     const struct ask_ops *server = c->shard->gate.asks.ops;
     if (c->settings->id_from == ID_FROM_USERNAME &&
-        !bytes_eq(client_id_bare(k->client_id), connect_username(c, k)))
+        !bytes_eq(client_id_own(k->client_id, c->settings->has_tenants), connect_username(c, k)))
         return connect_refuse(
             c, RC_CLIENT_ID_NOT_VALID,
             "The User Name becomes the Client Identifier, and is not the authenticated name");
@@ -224,7 +221,7 @@ static bool connect_here(struct conn *c, struct connect *k, struct bytes body, u
         return connect_accept(c, k, &(struct connack){0}, stamp);
     verification_get(c)->go_on = connect_verified;
     verification_get(c)->stamp = stamp;
-    login_order_add(c, client_id_bare(k->client_id));
+    login_order_add(c, client_id_own(k->client_id, c->settings->has_tenants));
     vet_verify(c, k, body, verifier);
     return c->state == CONN_NEW;
 }

@@ -9,7 +9,6 @@
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/base/placeholder.h"
-#include "proto/base/tenant_id.h"
 
 #include <stdlib.h>
 
@@ -61,7 +60,7 @@ static bool refuse(enum reason code, const char *text, enum reason *out, const c
 static bool names_judge(const char *template, const struct client_values *k, enum reason *code,
                         const char **why)
 {
-    if (has_name(template, PLACEHOLDER_CLIENT_ID) && !is_level(client_id_bare(k->client_id)))
+    if (has_name(template, PLACEHOLDER_CLIENT_ID) && !is_level(k->client_id))
         return refuse(RC_CLIENT_ID_NOT_VALID,
                       "The Client Identifier makes no mountpoint: +, # and / cannot be in it", code, why);
     if (has_name(template, PLACEHOLDER_USERNAME) && !is_level(k->username))

@@ -109,6 +109,17 @@ uint32_t node_partition_shard(const struct node *n, struct bytes client_id)
     return n->conf.partitions.count ? node_partition(n, client_id) % n->conf.shards : node_home(n, client_id);
 }
 
+uint32_t node_former_partition(const struct node *n, struct bytes client_id)
+{
+    return partition_of_whole_id(&n->conf.partitions.key, n->conf.partitions.count, client_id);
+}
+
+uint32_t node_former_partition_shard(const struct node *n, struct bytes client_id)
+{
+    return n->conf.partitions.count ? node_former_partition(n, client_id) % n->conf.shards
+                                    : node_home(n, client_id);
+}
+
 /* A partition is pinned if the home of its client ids is the shard that runs it, which saves mail between
  * threads. Each shard has equally many of those. The ids of the remaining partitions are spread over all. */
 static uint32_t partitions_pinned(const struct node *n, uint32_t shards)

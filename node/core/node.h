@@ -83,6 +83,10 @@ uint32_t node_partition_shard(const struct node *n, struct bytes client_id);
 bool node_has_homes_at(const struct node *n, uint32_t partition, uint32_t shard);
 /* The partition of a client id's persistent session, on a node that replicates sessions. Any thread. */
 uint32_t node_partition(const struct node *n, struct bytes client_id);
+/* The partition in which releases up to 0.3.0 have put that session, and its shard. They differ from today's
+ * only for an id of the form $tenant/NAME/ID. Such a session stays where it is. */
+uint32_t node_former_partition(const struct node *n, struct bytes client_id);
+uint32_t node_former_partition_shard(const struct node *n, struct bytes client_id);
 /* What the shards know of the other nodes; the cluster thread writes it. */
 struct peers *node_peers(struct node *n);
 struct routes *node_routes(struct node *n);

@@ -177,7 +177,7 @@ enum told_kind { TOLD_NAME, TOLD_FILTER /* as in SUBSCRIBE, with $share/GROUP/ *
 struct told_topic {
     struct bytes topic;
     enum told_kind kind;
-    struct bytes client_id; /* n 0: the API */
+    struct bytes client_id; /* without its tenant; n 0: the API */
     struct bytes username;  /* n 0: none */
 };
 

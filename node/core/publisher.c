@@ -5,7 +5,6 @@
 #include "node/core/mount.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
-#include "proto/base/tenant_id.h"
 #include "proto/mqtt/props_write.h"
 
 /* The properties that a client may not set. */
@@ -41,9 +40,8 @@ struct bytes publisher_props(const struct conn *c, struct bytes client_id, struc
     struct buffer *out = &c->shard->publisher_props;
     struct bytes topic;
     /* A Response Topic that cannot be mounted would send the response out of the tenant. */
-    const bool drops_response_topic = props.n && mounted.p == props.p &&
-                                      client_id_has_tenant_prefix(client_id) &&
-                                      message_response_topic(props, &topic);
+    const bool drops_response_topic =
+        props.n && mounted.p == props.p && c->settings->has_tenants && message_response_topic(props, &topic);
     if (!templates.n && !drops_response_topic)
         return mounted;
     const struct client_values v =

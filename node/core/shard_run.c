@@ -2,6 +2,7 @@
 #include "node/core/access/bans_change.h"
 #include "node/core/access/client_attrs.h"
 #include "node/core/access/enhanced.h"
+#include "node/core/access/reserved_id.h"
 #include "node/core/access/tenant.h"
 #include "node/core/history/histories.h"
 #include "node/core/history/serve.h"
@@ -354,7 +355,7 @@ void shard_settings_set(struct shard *sh, const struct settings *settings)
         gate_renew(sh);
     TELL(sh, settings, .before = before);
     long_queues_on_settings(sh, before);
-    if (attrs_differ)
+    if (attrs_differ || settings_reserve_more_ids(before, settings))
         reviews_on_attrs(sh);
     histories_tick(sh);
 }

@@ -226,7 +226,9 @@ static inline __attribute__((always_inline)) bool connection_admit(struct shard 
 static enum answer on_admit(struct shard *sh, struct told_admit *t)
 {
     struct limits_shard *ls = limits_shard_of(sh);
-    struct payers payers = limits_names_open(sh, client_id_tenant(t->client_id), t->username);
+    const struct bytes tenant =
+        t->conn->settings->has_tenants ? client_id_tenant(t->client_id) : bytes_of(NULL, 0);
+    struct payers payers = limits_names_open(sh, tenant, t->username);
     const bool is_user_counted = connection_admit(sh, t, LIMIT_USER, payers.of[LIMIT_USER]);
     if (unlikely(!is_user_counted || !connection_admit(sh, t, LIMIT_TENANT, payers.of[LIMIT_TENANT]))) {
         if (is_user_counted)

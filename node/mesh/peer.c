@@ -147,6 +147,8 @@ void peer_note(struct mesh *m, struct peer *p)
     e.runs_0_4 = p->version ? rpc_features_have_0_4(p->features)
                             : p->noted.runs_0_4 || peers_need_0_4(m->view); /* else it gets no link */
     e.is_seen_before_0_4 = p->version ? !e.runs_0_4 : p->noted.is_seen_before_0_4;
+    e.has_owner_kinds = p->version ? p->features & RPC_FEATURE_OWNER_KINDS : p->noted.has_owner_kinds;
+    peers_bit_set(&m->view->trusting_prefixes, p->number, roster_entry_may_trust_prefixes(&e));
     peers_set_formats(m->view, p->number, e.reads_format_2, e.runs_0_4);
     peers_bit_set(&m->view->seen_before_0_4, p->number, e.is_seen_before_0_4);
     snprintf(e.name, sizeof e.name, "%s", p->name);
@@ -163,6 +165,7 @@ void peer_free(struct mesh *m, struct peer *p)
     member_changed(m);
     peers_set_formats(m->view, p->number, true, true);
     peers_bit_set(&m->view->seen_before_0_4, p->number, false);
+    peers_bit_set(&m->view->trusting_prefixes, p->number, false);
     set_absent(m, p, false);
     peer_met(m, p);
     forward_drop(p);

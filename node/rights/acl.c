@@ -168,8 +168,8 @@ static void runs_of(struct runs *r, const struct acl *a, const struct acl_client
     r->n = 0;
     run_add(r, a, a->starts[ACL_ALL], a->starts[ACL_ALL + 1], false);
     run_add_name(r, a, ACL_USER, c->username.n ? c->username : bytes_of("", 0));
-    run_add_name(r, a, ACL_CLIENT, client_id_bare(c->client_id));
-    if (client_id_tenant(c->client_id).n)
+    run_add_name(r, a, ACL_CLIENT, client_id_own(c->client_id, c->has_tenant));
+    if (c->has_tenant)
         run_add_name(r, a, ACL_CLIENT, c->client_id);
     if (c->is_partial)
         run_add(r, a, a->n, a->certs_end, true);
@@ -204,7 +204,7 @@ static bool is_meant(const struct acl_rule *r, const struct acl_client *c)
     case ACL_USER_RE:
         return is_like(r, c->username);
     case ACL_CLIENT_RE:
-        return is_like(r, client_id_bare(c->client_id));
+        return is_like(r, client_id_own(c->client_id, c->has_tenant));
     case ACL_ALL:
     case ACL_USER:
     case ACL_CLIENT:

@@ -97,6 +97,7 @@ struct acl_client {
      * allows one does not. With listeners it is the other way round: the client may come back by the one that
      * is allowed, and what waits for it is looked at then. */
     bool is_partial;
+    bool has_tenant; /* client_id is a full id */
 };
 
 struct acl_fault {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/rights/acl_i.h"
+#include "proto/base/tenant_id.h"
 #include "proto/topic/placeholders.h"
 #include "proto/topic/topic.h"
 
@@ -15,8 +16,10 @@ static bool value_take(struct bytes *p, const struct acl_client *c, struct bytes
     struct placeholder found;
     if (!placeholder_parse(*p, PLACEHOLDERS_OF_ACL, &found))
         return false;
-    const struct client_values values = {
-        .client_id = c->client_id, .username = c->username, .cert_name = c->cert_name, .attrs = c->attrs};
+    const struct client_values values = {.client_id = client_id_own(c->client_id, c->has_tenant),
+                                         .username = c->username,
+                                         .cert_name = c->cert_name,
+                                         .attrs = c->attrs};
     *value = placeholder_value_in_topic(&found, &values);
     *p = bytes_of(p->p + found.text.n, p->n - found.text.n);
     return true;

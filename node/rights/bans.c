@@ -322,7 +322,8 @@ static const struct rpc_ban *pattern_ban_find(const struct bans *t, const struct
 {
     list_each_safe (l, &t->patterns) {
         const struct ban *e = container_of(l, struct ban, link);
-        struct bytes name = e->b.as == BAN_CLIENT_ID_RE ? client_id_bare(s->client_id) : s->username;
+        struct bytes name =
+            e->b.as == BAN_CLIENT_ID_RE ? client_id_own(s->client_id, s->has_tenant) : s->username;
         if (name.n && ban_is_on(&e->b, wall_ms) && pattern_find(e->pattern, name) != PATTERN_NO)
             return &e->b;
     }
@@ -340,6 +341,8 @@ static const struct rpc_ban *tenant_ban_find(const struct bans *t, const struct 
     if (!tenant.n)
         return NULL;
     b = exact_find(t, BAN_CLIENT_ID, bytes_of(s->client_id.p, s->client_id.n - bare.n), wall_ms);
+    if (b && ban_is_for_flapping(b))
+        b = NULL;
     if (!b && s->username.n) {
         char *user = client_id_full_new(tenant, s->username);
         b = exact_find(t, BAN_USERNAME, bytes_str(user), wall_ms);
@@ -352,9 +355,8 @@ const struct rpc_ban *bans_find(const struct bans *t, const struct ban_subject *
 {
     if (t->all.n == 0)
         return NULL;
-    const struct rpc_ban *b = s->awaits_tenant || client_id_tenant(s->client_id).n
-                                  ? tenant_ban_find(t, s, wall_ms)
-                                  : exact_find(t, BAN_CLIENT_ID, s->client_id, wall_ms);
+    const struct rpc_ban *b =
+        s->has_tenant ? tenant_ban_find(t, s, wall_ms) : exact_find(t, BAN_CLIENT_ID, s->client_id, wall_ms);
     if (!b)
         b = exact_find(t, BAN_USERNAME, s->username, wall_ms);
     if (!b)

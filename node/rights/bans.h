@@ -71,7 +71,7 @@ struct ban_subject {
     struct bytes client_id; /* n 0: none yet */
     struct bytes username;  /* n 0: none */
     const char *address;    /* "" : none */
-    bool awaits_tenant;     /* the client is yet to be authenticated at a listener with tenants */
+    bool has_tenant;        /* its listener has tenants; client_id is a full id after the login */
 };
 /* The ban that keeps it out now, or NULL. An expression that does not come to an end keeps it out. */
 const struct rpc_ban *bans_find(const struct bans *t, const struct ban_subject *s, uint64_t wall_ms);

@@ -65,7 +65,7 @@ static const struct inspect_session *tenant_walk_next(const struct tenant_walk *
 {
     const struct inspect_session *s;
     while ((s = inspect_next(&w->buf, at))) {
-        const struct bytes tenant = client_id_tenant(inspect_session_id(s));
+        const struct bytes tenant = inspect_session_tenant(s);
         if (tenant.n && (!w->tenant.n || bytes_eq(tenant, w->tenant)))
             break;
     }
@@ -100,7 +100,7 @@ static bool tenant_walk_step(struct api_call *c)
     }
     shard_ask(c->env->conf.io, w->shard, tenant_walk_read, w);
     for (size_t at = 0; (s = tenant_walk_next(w, &at));)
-        counts_add(w->rows, client_id_tenant(inspect_session_id(s)),
+        counts_add(w->rows, inspect_session_tenant(s),
                    (const uint64_t[]){s->is_connected, 1, s->subs_n, s->queued, s->queued_bytes});
     if (w->shard == shards && w->survey)
         c->step_pause_ms = limit_rows_span_ms(c);

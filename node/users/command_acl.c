@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command.h"
+#include "node/core/access/tenant.h"
+#include "node/core/node.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/access/authz.h"
 #include "node/rights/acl_padding.h"
@@ -137,6 +139,9 @@ static bool question_read(struct call *c, struct question *q)
         call_fail(c, "Say publish TOPIC or subscribe FILTER in the end.");
         return false;
     }
+    q->client.has_tenant =
+        client_id_tenant(q->client.client_id).n &&
+        (attrs_tenant(q->client.attrs).n || tenants_listener_find(node_settings(c->env->conf.node)));
     q->action = c->args[i][0] == 'p' ? ACL_PUBLISH : ACL_SUBSCRIBE;
     q->topic = bytes_str(c->args[i + 1]);
     bool is_good = q->action == ACL_PUBLISH ? topic_name_check(q->topic, 0) == TOPIC_OK

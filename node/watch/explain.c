@@ -187,12 +187,12 @@ static void topic_route(void *ctx, const struct route *r, const struct sublist *
     uint64_t online = is_shared ? l->online : 0, histories = 0;
     for (uint32_t i = 0; i < l->n && !is_shared && w->steps < STEPS_MAX; i++, w->steps++) {
         online += v[i]->session->conn != NULL;
-        histories += client_id_is_history(session_id(v[i]->session));
+        histories += v[i]->session->is_history;
     }
     *(is_shared ? &w->out->members : &w->out->sessions) += l->n - histories;
     *(is_shared ? &w->out->members_connected : &w->out->connected) += online;
     for (uint32_t i = 0; i < l->n && w->out->listed < EXPLAIN_SUBS_MAX; i++) {
-        if (client_id_is_history(session_id(v[i]->session)))
+        if (v[i]->session->is_history)
             continue;
         inspect_sub_put(w->subs, v[i]);
         w->out->listed++;

@@ -121,6 +121,7 @@ static void put_session(struct inspect_buf *out, const struct session *s)
     r->version = s->version;
     r->clean_start = s->clean_start;
     r->holds_queue = holds_queue(s);
+    r->has_tenant = s->has_tenant;
     r->is_user_deleted = !s->conn && s->ident && gate_ident_lacks_user(s->ident);
     if (s->q) {
         r->inflight = s->q->inflight;
@@ -263,6 +264,7 @@ void inspect_sub_put(struct inspect_buf *out, const struct subscription *sub)
     i->retain_handling = sub->retain_handling;
     i->no_local = sub->no_local;
     i->retain_as_published = sub->retain_as_published;
+    i->has_tenant = sub->session->has_tenant;
     i->is_durable = session_is_persistent(sub->session);
 }
 

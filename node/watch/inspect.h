@@ -9,6 +9,7 @@
 
 #include "node/core/counters.h"
 #include "proto/base/bytes.h"
+#include "proto/base/tenant_id.h"
 
 struct shard;
 
@@ -61,6 +62,7 @@ struct inspect_session {
     bool is_superuser; /* authorization lets it do everything; of this connection */
     bool holds_queue;  /* it is a bridge, or a member of a work queue: messages for others end with it */
     bool is_user_deleted;
+    bool has_tenant;
     uint8_t version; /* enum mqtt_version */
     uint16_t node_n;
     char address[46];
@@ -70,6 +72,10 @@ struct inspect_session {
 static inline struct bytes inspect_session_id(const struct inspect_session *s)
 {
     return bytes_of(s->text, s->id_n);
+}
+static inline struct bytes inspect_session_tenant(const struct inspect_session *s)
+{
+    return s->has_tenant ? client_id_tenant(inspect_session_id(s)) : bytes_of(NULL, 0);
 }
 static inline struct bytes inspect_session_username(const struct inspect_session *s)
 {
@@ -109,6 +115,7 @@ struct inspect_sub {
     uint8_t retain_handling;
     bool no_local;
     bool retain_as_published;
+    bool has_tenant;
     bool is_durable; /* of a session that outlives its connection */
     uint8_t peer;    /* of a filter: number of the node that has subscribers (peers.h), or INSPECT_HERE */
     uint8_t text[];  /* client id, filter, share name, node */
@@ -117,6 +124,10 @@ enum { INSPECT_HERE = 0xff };
 static inline struct bytes inspect_sub_client_id(const struct inspect_sub *s)
 {
     return bytes_of(s->text, s->client_id_n);
+}
+static inline struct bytes inspect_sub_tenant(const struct inspect_sub *s)
+{
+    return s->has_tenant ? client_id_tenant(inspect_sub_client_id(s)) : bytes_of(NULL, 0);
 }
 static inline struct bytes inspect_sub_filter(const struct inspect_sub *s)
 {

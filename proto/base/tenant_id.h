@@ -3,7 +3,8 @@
 #define COVEY_BASE_TENANT_ID_H
 
 /* The client `dev1` of the tenant `acme` has the full id `$tenant/acme/dev1` in the store, in the cluster and
- * for operators. No client may bring this prefix itself. A tenant's name is one topic level. */
+ * for operators. A tenant's name is one topic level. While tenants are off, any client may choose such an id,
+ * so the prefix alone does not prove a tenant. */
 
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
@@ -26,12 +27,18 @@ static inline struct bytes client_id_tenant(struct bytes id)
     return end && end != name ? bytes_of(name, (size_t)(end - name)) : bytes_of(NULL, 0);
 }
 
-/* Returns the id that the client knows: the end of a full id, or all of an id without a tenant. */
+/* Returns the end of a full id, or all of an id of another form. */
 static inline struct bytes client_id_bare(struct bytes id)
 {
     const struct bytes tenant = client_id_tenant(id);
     const uint32_t skipped = TENANT_ID_PREFIX_BYTES + tenant.n + 1;
     return tenant.n ? bytes_of(id.p + skipped, id.n - skipped) : id;
+}
+
+/* Returns the id that the client itself knows. */
+static inline struct bytes client_id_own(struct bytes id, bool has_tenant)
+{
+    return has_tenant ? client_id_bare(id) : id;
 }
 
 static inline size_t client_id_full_size(struct bytes tenant, struct bytes bare)

@@ -83,6 +83,10 @@ void record_session_put(uint8_t *p, const struct record_session *r);
 /* False: corrupt. On true, end with record_session_fini(). */
 bool record_session_read(struct record_session *r, struct bytes b);
 void record_session_fini(struct record_session *r);
+static inline bool record_session_is_history(const struct record_session *r)
+{
+    return r->history.bytes_max != 0;
+}
 /* Takes by_ms off its times. */
 void record_session_shift(struct record_session *r, uint64_t by_ms);
 

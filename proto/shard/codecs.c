@@ -227,6 +227,7 @@ CODEC join_codec(struct codec *c, struct message_join *m)
     code_flag(c, 2, &m->has_names);
     code_flag(c, 4, &m->reports_finished);
     code_flag(c, 8, &m->has_old_jobs);
+    code_flag(c, 16, &m->lacks_tenant);
     if (!m->has_names)
         return;
     body_string(c, &m->username);

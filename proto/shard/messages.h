@@ -233,6 +233,7 @@ struct message_join {
     bool is_persistent;
     bool reports_finished; /* it sends JOB_FINISHED; releases up to 0.3.0 do not */
     bool has_old_jobs;     /* its session has unfinished messages from before this join */
+    bool lacks_tenant;     /* though client_id has the prefix of tenants */
     bool has_names;        /* the next two follow; release 0.2.0 neither sends nor reads them */
     struct bytes username, mountpoint;
 };

@@ -19,6 +19,10 @@ struct attr {
 bool attrs_next(struct bytes *list, struct attr *out);
 /* Returns a view of the value. p is NULL if the list lacks the name. */
 struct bytes attrs_find(struct bytes list, struct bytes name);
+static inline struct bytes attrs_tenant(struct bytes list)
+{
+    return attrs_find(list, bytes_str(ATTR_TENANT));
+}
 
 /* Returns true for 1 to 64 letters, digits, _ and -. */
 bool attr_name_is_valid(struct bytes name);

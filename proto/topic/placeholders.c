@@ -2,7 +2,6 @@
 #include "proto/topic/placeholders.h"
 
 #include "proto/base/check.h"
-#include "proto/base/tenant_id.h"
 
 #define SPELLED(text) text, sizeof(text) - 1
 
@@ -83,7 +82,7 @@ struct bytes placeholder_value(const struct placeholder *p, const struct client_
 {
     switch (p->kind) {
     case PLACEHOLDER_CLIENT_ID:
-        return client_id_bare(v->client_id);
+        return v->client_id;
     case PLACEHOLDER_USERNAME:
         return v->username;
     case PLACEHOLDER_PEERHOST:

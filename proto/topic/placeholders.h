@@ -42,7 +42,7 @@ struct placeholder {
     struct bytes name; /* NAME or CLAIM */
 };
 
-/* p is NULL for a value that the client lacks. */
+/* p is NULL for a value that the client lacks. client_id is the id that the client knows. */
 struct client_values {
     struct bytes client_id, username, peerhost, cert_name, cert_organization, cert_unit;
     struct bytes attrs;

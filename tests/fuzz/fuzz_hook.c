@@ -6,7 +6,6 @@
 #include "node/auth/hook_dialect.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
-#include "proto/base/tenant_id.h"
 #include "proto/topic/attrs.h"
 #include "proto/topic/utf8.h"
 
@@ -37,8 +36,6 @@ static struct hook_values values_take(struct bytes *in)
                                  &v.retain,    &v.mountpoint, &v.access};
     for (unsigned i = 0; i < VALUES; i++)
         *all[i] = take(in);
-    while (client_id_tenant(v.client_id).n) /* a request never has the prefix */
-        v.client_id = client_id_bare(v.client_id);
     return v;
 }
 

@@ -9,7 +9,6 @@
 #include "node/admin/walk.h"
 #include "node/users/shut_out.h"
 #include "proto/base/mem.h"
-#include "proto/base/tenant_id.h"
 
 #include <stdlib.h>
 
@@ -61,7 +60,7 @@ static bool fields_match(const json_t *q, const struct inspect_session *s)
     bool has_range = json_str(q, "gte_connected_at") || json_str(q, "lte_connected_at");
     return (!username || s->has_username) && walk_is(json_str(q, "clientid"), inspect_session_id(s)) &&
            walk_is(json_str(q, "node"), inspect_session_node(s)) &&
-           walk_is(json_str(q, "tenant"), client_id_tenant(inspect_session_id(s))) &&
+           walk_is(json_str(q, "tenant"), inspect_session_tenant(s)) &&
            walk_is(username, inspect_session_username(s)) &&
            walk_is(json_str(q, "ip_address"), bytes_str(s->address)) &&
            state_is(json_str(q, "conn_state"), s->is_connected) &&
@@ -117,7 +116,8 @@ static bool ban_hits(const struct bans *table, const struct inspect_session *s)
     return bans_find(table,
                      &(struct ban_subject){.client_id = inspect_session_id(s),
                                            .username = inspect_session_username(s),
-                                           .address = s->address},
+                                           .address = s->address,
+                                           .has_tenant = s->has_tenant},
                      0);
 }
 

@@ -6,7 +6,6 @@
 #include "node/admin/routes.h"
 #include "node/admin/walk.h"
 #include "proto/base/mem.h"
-#include "proto/base/tenant_id.h"
 #include "proto/topic/topic.h"
 
 #include <stdlib.h>
@@ -72,8 +71,8 @@ static bool sub_matches(const struct walk *w, const void *record)
         return true;
     return walk_is(json_str(q, "node"), inspect_sub_node(s)) &&
            walk_is(json_str(q, "clientid"), inspect_sub_client_id(s)) &&
-           walk_is(json_str(q, "tenant"), client_id_tenant(inspect_sub_client_id(s))) &&
-           json_int(q, "qos", s->qos) == s->qos && json_bool(q, "durable", s->is_durable) == s->is_durable &&
+           walk_is(json_str(q, "tenant"), inspect_sub_tenant(s)) && json_int(q, "qos", s->qos) == s->qos &&
+           json_bool(q, "durable", s->is_durable) == s->is_durable &&
            group_is(json_str(q, "share_group"), s) && topic_is(q, s);
 }
 

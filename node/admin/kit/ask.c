@@ -102,19 +102,23 @@ struct session_search {
     bool is_found;
 };
 
-static void local_session_search(struct shard *sh, void *arg)
+static void session_search_run(struct shard *sh, void *arg)
 {
     struct session_search *search = arg;
-    search->is_found = session_find(sh, search->client_id) != NULL;
+    search->is_found = session_find_any(sh, search->client_id) != NULL;
 }
 
 uint32_t session_worker(struct io *io, const struct node *node, struct bytes client_id)
 {
-    const uint32_t home = node_home(node, client_id), of_partition = node_partition_shard(node, client_id);
+    const uint32_t workers[] = {node_home(node, client_id), node_partition_shard(node, client_id)};
+    const uint32_t last = node_former_partition_shard(node, client_id);
     struct session_search search = {.client_id = client_id};
-    if (home != of_partition)
-        shard_ask(io, home, local_session_search, &search);
-    return search.is_found ? home : of_partition;
+    for (size_t i = 0; i < array_len(workers) && (workers[i] != last || workers[1] != last); i++) {
+        shard_ask(io, workers[i], session_search_run, &search);
+        if (search.is_found)
+            return workers[i];
+    }
+    return last;
 }
 
 struct queue_visit {

@@ -3,6 +3,7 @@
 
 #include "node/admin/kit/ask.h"
 #include "node/core/access/gate_ident.h"
+#include "node/core/access/reserved_id.h"
 #include "node/core/backlog/backlog_info.h"
 #include "node/core/conn.h"
 #include "node/core/history/info.h"
@@ -17,13 +18,12 @@
 
 const char *cost_kind_name(enum cost_kind kind)
 {
-    static const char *const names[COST_KINDS] = {"listener_closed",         "clients_disconnected",
-                                                  "clients_refused",         "bridge_messages",
-                                                  "group_messages",          "clients_limited",
-                                                  "bridge_messages_deleted", "group_messages_deleted",
-                                                  "bridge_session_deleted",  "sessions_left_behind",
-                                                  "tenants_ended",           "history_messages_deleted",
-                                                  "history_hidden",          "history_open"};
+    static const char *const names[COST_KINDS] = {
+        "listener_closed",         "clients_disconnected",   "clients_refused",
+        "bridge_messages",         "group_messages",         "clients_limited",
+        "bridge_messages_deleted", "group_messages_deleted", "bridge_session_deleted",
+        "sessions_left_behind",    "tenants_ended",          "history_messages_deleted",
+        "history_hidden",          "history_open",           "client_id_reserved"};
     return names[kind];
 }
 
@@ -279,6 +279,36 @@ static void histories_count(const struct admin_env *env, const json_t *losses, j
     shards_ask_if(env->conf.io, env->conf.node, histories_exist, histories_visit, &census);
 }
 
+/* ---- reserved client ids ---- */
+
+/* A fleet may have the prefix of tenants, so only its first ids are named. */
+static void reserved_ids_visit(struct shard *sh, void *arg)
+{
+    enum { NAMED_IDS_MAX = 10 };
+    const struct queue_census *census = arg;
+    for (uint32_t i = 0; i < sh->session_slots.n; i++) {
+        const struct session *s = slotmap_at(&sh->session_slots, i);
+        if (!s || !client_id_is_reservable(session_id(s)) || s->has_tenant || s->is_history ||
+            session_is_inactive(s))
+            continue;
+        const bool is_by_prefix = client_id_has_tenant_prefix(session_id(s));
+        if (!losses_name(census, "reserved_ids", is_by_prefix ? bytes_str(TENANT_ID_PREFIX) : session_id(s)))
+            continue;
+        const json_t *named = json_object_get(census->counts, cost_kind_name(COST_CLIENT_ID_RESERVED));
+        const bool is_named = !is_by_prefix || json_object_size(named) < NAMED_IDS_MAX;
+        cost_add(census->counts, COST_CLIENT_ID_RESERVED,
+                 is_named ? session_id(s) : bytes_str(TENANT_ID_PREFIX "..."), 1);
+    }
+}
+
+static void reserved_ids_count(const struct admin_env *env, const json_t *losses, json_t *counts)
+{
+    struct queue_census census = {losses, counts};
+    const bool has_new = json_object_size(json_object_get(losses, "reserved_ids")) != 0;
+    for (uint32_t i = 0; has_new && i < io_workers(env->conf.io); i++)
+        shard_ask(env->conf.io, i, reserved_ids_visit, &census);
+}
+
 json_t *cost_count(const struct admin_env *env, const json_t *values)
 {
     json_t *losses = env->conf.settings_losses(env->conf.reload_ctx, values);
@@ -290,6 +320,7 @@ json_t *cost_count(const struct admin_env *env, const json_t *values)
     sessions_count(env, json_object_get(losses, "listeners"), counts);
     messages_count(env, losses, counts);
     histories_count(env, json_object_get(losses, "histories"), counts);
+    reserved_ids_count(env, losses, counts);
     json_put(counts, "addresses", json_incref(json_object_get(losses, "addresses")));
     json_decref(losses);
     return counts;

@@ -14,6 +14,7 @@
  *      "clean_bridges": {NAME: true} of those that get clean_start,
  *      "histories": {"limits": {NAME: {"age_ms", "bytes"}} that are new or lower, "hidden": {NAME: true},
  *                    "open": {NAME: whether that holds for an empty history too}},
+ *      "reserved_ids": {"$tenant/" if the node gets tenants, and the id of each new history: true},
  *      "user_sources": {NAME: true}, "bridges": {NAME: true}, "groups": {NAME: true},
  *      "addresses": {ID: {"bind": an address that the listener would open, "fault": why it could not}}} */
 
@@ -42,12 +43,14 @@ enum cost_kind {
     COST_HISTORY_MESSAGES_DELETED,
     COST_HISTORY_HIDDEN,
     COST_HISTORY_OPEN,
+    COST_CLIENT_ID_RESERVED,
     COST_KINDS
 };
-#define COST_KIND_WORDS                                                                      \
-    "listener_closed|clients_disconnected|clients_refused|bridge_messages|group_messages|"   \
-    "clients_limited|bridge_messages_deleted|group_messages_deleted|bridge_session_deleted|" \
-    "sessions_left_behind|tenants_ended|history_messages_deleted|history_hidden|history_open"
+#define COST_KIND_WORDS                                                                        \
+    "listener_closed|clients_disconnected|clients_refused|bridge_messages|group_messages|"     \
+    "clients_limited|bridge_messages_deleted|group_messages_deleted|bridge_session_deleted|"   \
+    "sessions_left_behind|tenants_ended|history_messages_deleted|history_hidden|history_open|" \
+    "client_id_reserved"
 const char *cost_kind_name(enum cost_kind kind);
 
 /* Adds to counts, which are {KIND: {NAME: a number above 0}}. */

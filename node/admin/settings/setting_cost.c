@@ -150,6 +150,9 @@ static json_t *cost_text(enum cost_kind kind, const char *name, long long n)
             "readers within the new filter no longer get the past of the history %s, even by position", name);
     case COST_HISTORY_OPEN:
         return json_sprintf("every user whom the ACL allows may read the history %s", name);
+    case COST_CLIENT_ID_RESERVED:
+        return json_sprintf(
+            "clients that are refused and lose their session, as the id %s becomes reserved: %lld", name, n);
     case COST_GROUP_MESSAGES:
     case COST_KINDS:
         break;

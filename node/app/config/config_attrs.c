@@ -131,7 +131,7 @@ void config_attrs_resolve(struct config_build *b)
             l->client_attrs.list = m->client_attrs.list;
         if (properties->is_auto)
             l->publisher_properties.list = m->publisher_properties.list;
-        l->has_tenants = attrs_find(bytes_str(l->client_attrs.list), bytes_str(ATTR_TENANT)).n != 0;
+        l->has_tenants = attrs_tenant(bytes_str(l->client_attrs.list)).n != 0;
         l->mountpoint_in_force = l->has_tenants && !*l->mountpoint ? MOUNT_OF_TENANTS : l->mountpoint;
     }
 }

@@ -23,7 +23,7 @@ bool ban_stops(struct conn *c, const struct connect *k)
 {
     struct shard *sh = c->shard;
     struct ban_subject s = {
-        .client_id = k->client_id, .address = c->peer.address, .awaits_tenant = c->settings->has_tenants};
+        .client_id = k->client_id, .address = c->peer.address, .has_tenant = c->settings->has_tenants};
     if (c->username) /* whoever checked it says so */
         s.username = bytes_str(c->username);
     else if (k->has_username)
@@ -48,8 +48,10 @@ bool ban_stops_will(const struct session *s)
         return false;
     if (s->ident && s->ident->has_address)
         ip_text(address, s->ident->address);
-    const struct ban_subject subject = {
-        .client_id = session_id(s), .username = bytes_str(s->username), .address = address};
+    const struct ban_subject subject = {.client_id = session_id(s),
+                                        .username = bytes_str(s->username),
+                                        .address = address,
+                                        .has_tenant = s->has_tenant};
     return ban_covers_will(s->shard, bans_find(&s->shard->bans, &subject, s->shard->wall_ms));
 }
 
@@ -62,7 +64,7 @@ static void conn_ban(struct conn *c, const struct rpc_ban *b)
 
 void ban_check(struct conn *c)
 {
-    struct ban_subject s = {.address = c->peer.address};
+    struct ban_subject s = {.address = c->peer.address, .has_tenant = c->settings->has_tenants};
     if (c->state != CONN_OPEN || !c->session)
         return;
     s.client_id = session_id(c->session);

@@ -6,6 +6,7 @@
 #include "node/core/shard_i.h"
 #include "node/rights/identity.h"
 #include "proto/base/hash.h"
+#include "proto/base/tenant_id.h"
 
 const char attrs_settings_changed[] =
     "The listener's client_attrs, publisher_properties or mountpoint have changed; connect again";
@@ -18,7 +19,7 @@ struct bytes session_attrs(const struct session *s)
 struct client_values conn_values(const struct conn *c, struct bytes client_id, struct bytes username)
 {
     const struct identity *identity = conn_extra(c)->identity;
-    return (struct client_values){.client_id = client_id,
+    return (struct client_values){.client_id = client_id_own(client_id, c->settings->has_tenants),
                                   .username = username,
                                   .peerhost = bytes_str(c->peer.address),
                                   .cert_name = identity ? identity->cert_name : bytes_of(NULL, 0),

@@ -16,6 +16,7 @@
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 
 #include <stdlib.h>
 
@@ -436,7 +437,9 @@ bool gate_ask_will(struct conn *c, const struct ask_ops *ops, const struct conne
     struct shard *sh = c->shard;
     struct asks *asks = &sh->gate.asks;
     struct bytes topic = points_topic(
-        sh, (struct told_topic){.topic = k->will.topic, .client_id = k->client_id, .username = username});
+        sh, (struct told_topic){.topic = k->will.topic,
+                                .client_id = client_id_own(k->client_id, c->settings->has_tenants),
+                                .username = username});
     struct item i = {.topic = delayed_topic(topic, own_time_clock(sh)),
                      .kind = gate_kind(&sh->gate, ACL_PUBLISH, k->will.qos, k->will.retain),
                      .qos = (uint8_t)k->will.qos,

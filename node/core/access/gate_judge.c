@@ -92,17 +92,11 @@ static void ident_set_of_conn(struct session *s, const struct conn *c, uint64_t 
     free(mount_attrs);
 }
 
-/* The gate hides $SYS from tenants, so it judges their sessions also without an ACL. */
-static bool is_of_tenant(const struct session *s)
-{
-    return client_id_has_tenant_prefix(session_id(s));
-}
-
 /* A persistent session needs its identity also without an ACL: there may be one before its client is back. */
 void gate_on_attach(struct session *s, const struct conn *c, uint64_t edge)
 {
     struct shard *sh = s->shard;
-    if (conn_extra(c)->acl || is_of_tenant(s))
+    if (conn_extra(c)->acl || s->has_tenant) /* the gate hides $SYS from tenants, also without an ACL */
         gate_owner_note(sh, conn_extra(c)->acl);
     if (!sh->gate.acl && !c->settings->client_attrs && (!session_is_persistent(s) || s->is_proxy)) {
         gate_ident_free(s->ident);
@@ -126,7 +120,7 @@ void gate_ident_restore(struct session *s, const struct record_identity *r)
         return;
     }
     ident_set(s, r, own);
-    if (own || r->is_user_deleted || is_of_tenant(s) || session_lacks_tenant(s))
+    if (own || r->is_user_deleted || s->has_tenant || session_lacks_tenant(s))
         gate_owner_note(s->shard, own);
 }
 
@@ -160,6 +154,7 @@ struct acl_client gate_client(struct shard *sh, struct session *s)
         .listener = bytes_of(s->ident->text + s->ident->cert_name_n, s->ident->listener_n),
         .attrs = gate_ident_attrs(s->ident),
         .is_partial = s->ident->is_partial,
+        .has_tenant = s->has_tenant,
     };
 }
 
@@ -222,7 +217,7 @@ static struct verdict judge_filter(const struct shard *sh, const struct acl_clie
 /* It goes by the session's mountpoint, so it also holds while the client is offline, and at a new leader. */
 static bool is_hidden(const struct shard *sh, const struct session *s, struct bytes topic)
 {
-    return s->mount && mount_is_sys(topic) && (sh->settings->hides_sys || is_of_tenant(s));
+    return s->mount && mount_is_sys(topic) && (sh->settings->hides_sys || s->has_tenant);
 }
 
 struct verdict gate_judge_topic(struct shard *sh, struct session *s, unsigned request, struct bytes topic)
@@ -313,6 +308,7 @@ struct acl_client gate_client_of_connect(const struct conn *c, struct bytes clie
                                          uint8_t address[ACL_ADDRESS_N])
 {
     return (struct acl_client){.client_id = client_id,
+                               .has_tenant = c->settings->has_tenants,
                                .username = username,
                                .cert_name = cert_name_of(c),
                                .attrs = conn_attrs(c),

@@ -3,7 +3,6 @@
 
 #include "node/auth/jwt.h"
 #include "node/core/access/own_acl.h"
-#include "node/core/access/tenant.h"
 #include "node/core/access/verifier.h"
 #include "node/core/shard_i.h"
 #include "node/rights/identity.h"
@@ -11,14 +10,21 @@
 #include "node/core/session/session.h"
 #include "proto/base/mem.h"
 #include "proto/mqtt/packet.h"
+#include "proto/topic/attrs.h"
 
 #include <stdlib.h>
 
 const char owner_is_other[] = "This Client Identifier is in use by another user";
 
+static enum owner_kind owner_kind_of(bool is_history, bool has_tenant)
+{
+    return is_history ? OWNER_KIND_HISTORY : has_tenant ? OWNER_KIND_TENANT : OWNER_KIND_CLIENT;
+}
+
 struct owner owner_of_client(const struct conn *c, const struct connect *k, const struct mount *mount)
 {
     struct owner o = {.proof = OWNER_NOBODY,
+                      .kind = owner_kind_of(false, c->settings->has_tenants),
                       .is_free = !c->settings->vet.n,
                       .username = c->username || !k->has_username ? bytes_str(c->username) : k->username,
                       .mountpoint = mount_prefix(mount)};
@@ -36,6 +42,8 @@ struct owner owner_of_client(const struct conn *c, const struct connect *k, cons
 struct owner owner_of_record(const struct record_session *r)
 {
     return (struct owner){.proof = r->owner_proof < OWNER_PROOFS ? r->owner_proof : OWNER_UNKNOWN,
+                          .kind =
+                              owner_kind_of(record_session_is_history(r), attrs_tenant(r->identity.attrs).n),
                           .username = r->username,
                           .cert_name = r->cert_name,
                           .mountpoint = r->mountpoint};
@@ -45,7 +53,8 @@ enum { FLAGS_N = 2, NAMES = 3 };
 
 size_t owner_size(const struct owner *o)
 {
-    return FLAGS_N + 4 * NAMES + (size_t)o->username.n + o->cert_name.n + o->mountpoint.n;
+    return FLAGS_N + 4 * NAMES + (size_t)o->username.n + o->cert_name.n + o->mountpoint.n +
+           (o->kind != OWNER_KIND_UNKNOWN);
 }
 
 void owner_put(uint8_t *out, const struct owner *o)
@@ -55,6 +64,8 @@ void owner_put(uint8_t *out, const struct owner *o)
     *out++ = o->is_free;
     for (unsigned i = 0; i < NAMES; i++)
         out = bytes_put(be32_put(out, names[i].n), names[i]);
+    if (o->kind != OWNER_KIND_UNKNOWN)
+        *out = (uint8_t)o->kind;
 }
 
 bool owner_read(struct owner *o, struct bytes packed)
@@ -71,7 +82,8 @@ bool owner_read(struct owner *o, struct bytes packed)
         *names[i] = bytes_of(packed.p + at + 4, be32_get(packed.p + at));
         at += 4 + names[i]->n;
     }
-    return true;
+    o->kind = at < packed.n ? (enum owner_kind)packed.p[at] : OWNER_KIND_UNKNOWN;
+    return o->kind < OWNER_KINDS;
 }
 
 static struct owner owner_of_session(const struct session *s)
@@ -114,17 +126,29 @@ static bool is_let(const struct owner *has, const struct owner *who)
     return true;
 }
 
+/* Of the earlier releases, 0.4.0 claims a full id only for a tenant, and the others never run beside one. */
+static bool is_same_kind(const struct session *s, const struct owner *who)
+{
+    return who->kind == OWNER_KIND_UNKNOWN ? !s->is_history
+                                           : who->kind == owner_kind_of(s->is_history, s->has_tenant);
+}
+
+bool owner_displaces(const struct session *s, const struct owner *who)
+{
+    return !s->is_history && !s->has_tenant && who->kind > OWNER_KIND_CLIENT;
+}
+
 bool owner_lets(const struct session *s, const struct owner *who)
 {
     const struct owner has = owner_of_session(s);
-    return is_let(&has, who);
+    return is_same_kind(s, who) && is_let(&has, who);
 }
 
 bool owner_is_replaced(const struct session *s, const struct conn *c, const struct owner *who)
 {
     const struct own_rights has = own_rights_of_session(s);
-    if (session_predates_tenants(s)) /* its subscriptions may lie outside the tenant */
-        return true;
+    if (!is_same_kind(s, who))
+        return owner_displaces(s, who);
     if (bytes_eq(bytes_str(s->username), who->username))
         return verification_finds_new_user(s, c);
     return has.is_user_deleted && !has.is_user_recreated && (who->proof > OWNER_NOBODY || who->is_free);
@@ -133,7 +157,7 @@ bool owner_is_replaced(const struct session *s, const struct conn *c, const stru
 static const char *replacement_reason(const struct session *s, const struct conn *c, const struct connect *k,
                                       const struct owner *who)
 {
-    if (session_predates_tenants(s))
+    if (owner_displaces(s, who))
         return "predates_tenants";
     if (!bytes_eq(bytes_str(s->username), who->username))
         return "other_user";

@@ -16,7 +16,17 @@ struct session;
 
 extern const char owner_is_other[]; /* the reason string of that refusal */
 
+/* A session never passes from one kind of owner to another. The numbers travel between nodes. */
+enum owner_kind {
+    OWNER_KIND_UNKNOWN, /* the client of a node before 0.5.0 */
+    OWNER_KIND_CLIENT,  /* without a tenant */
+    OWNER_KIND_TENANT,
+    OWNER_KIND_HISTORY,
+    OWNER_KINDS
+};
+
 struct owner {
+    enum owner_kind kind;
     enum owner_proof proof;
     bool is_free; /* nobody is authenticated at its listener */
     struct bytes username;
@@ -30,13 +40,16 @@ struct owner owner_of_client(const struct conn *c, const struct connect *k, cons
 /* The owner of a stored session; views of r. */
 struct owner owner_of_record(const struct record_session *r);
 /* An owner for another node: a byte each for proof and is_free, then the three names, each behind its length
- * of four bytes. owner_put() writes owner_size() bytes. owner_read() gives views of packed; false: it is
- * damaged. */
+ * of four bytes, and a byte for the kind. owner_put() writes owner_size() bytes. owner_read() gives views of
+ * packed; false: it is damaged. */
 size_t owner_size(const struct owner *o);
 void owner_put(uint8_t *out, const struct owner *o);
 bool owner_read(struct owner *o, struct bytes packed);
 /* May who have this session? */
 bool owner_lets(const struct session *s, const struct owner *who);
+/* Returns true if `who` is a tenant's client or a history, and the session's client has only chosen that id.
+ */
+bool owner_displaces(const struct session *s, const struct owner *who);
 /* Returns true if the session's user has been deleted, and `who`, the client of c, is somebody else. That
  * client may have the client id, and gets nothing of the session. */
 bool owner_is_replaced(const struct session *s, const struct conn *c, const struct owner *who);

@@ -6,11 +6,11 @@
 #include "node/core/access/vet.h"
 #include "node/core/partition/state.h"
 #include "node/core/session/session.h"
+#include "node/core/session/session_tenant.h"
 #include "node/core/shard_i.h"
 #include "node/rights/identity.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
-#include "proto/base/tenant_id.h"
 
 #include <stdlib.h>
 
@@ -59,7 +59,7 @@ void review_fill(struct review *r, const struct session *s)
     *r = (struct review){
         .username = bytes_str(s->username), .shard = s->shard->number, .rights = own_rights_of_session(s)};
     acl_ref(r->rights.acl);
-    r->client_id = r->rights.credential.has_assigned_id ? bytes_str("") : client_id_bare(session_id(s));
+    r->client_id = r->rights.credential.has_assigned_id ? bytes_str("") : session_own_id(s);
     r->verifier = gate_ident_verifier(s->ident);
     r->attrs = session_attrs(s);
     r->attr_templates = session_attr_templates(s);

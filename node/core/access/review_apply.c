@@ -3,6 +3,7 @@
 
 #include "node/core/access/client_attrs.h"
 #include "node/core/access/gate_i.h"
+#include "node/core/access/reserved_id.h"
 #include "node/core/access/vet.h"
 #include "node/core/conn.h"
 #include "node/core/partition/tunnel/edge.h"
@@ -87,8 +88,9 @@ static void conn_revoke(struct conn *c, const struct review *r)
 
 void review_attrs_settings(struct conn *c)
 {
-    if (conn_attrs_are_outdated(c))
-        conn_revoke(c, &(struct review){.refusal = attrs_settings_changed, .code = RC_ADMINISTRATIVE_ACTION});
+    const char *refusal = conn_attrs_are_outdated(c) ? attrs_settings_changed : conn_id_reservation(c);
+    if (refusal)
+        conn_revoke(c, &(struct review){.refusal = refusal, .code = RC_ADMINISTRATIVE_ACTION});
 }
 
 static void will_revoke(struct session *s)

@@ -16,7 +16,8 @@ void session_verifier_set(struct session *s, const char *verifier);
 bool review_now(struct session *s);
 /* Applies the answer to r->session, if that is still there, and frees r. The session may end. */
 void review_end(struct review *r);
-/* Ends the connection if its listener has got other client_attrs or publisher_properties. */
+/* Ends the connection if its listener has got other client_attrs or publisher_properties, or if its client id
+ * has become reserved. */
 void review_attrs_settings(struct conn *c);
 
 #endif

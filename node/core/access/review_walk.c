@@ -4,6 +4,7 @@
 #include "node/core/access/bans_change.h"
 #include "node/core/access/client_attrs.h"
 #include "node/core/access/gate_i.h"
+#include "node/core/access/reserved_id.h"
 #include "node/core/access/review_apply.h"
 #include "node/core/access/review_denial.h"
 #include "node/core/access/vet.h"
@@ -141,7 +142,7 @@ static struct session *lane_next(struct shard *sh, enum review_lane_id id)
         s->ident->review_queues &= ~(1u << id) & REVIEW_QUEUES_MASK;
     }
     if (id == REVIEW_BANNED || id == REVIEW_ATTRS)
-        return s && s->conn && !session_is_inactive(s) ? s : NULL;
+        return s && (s->conn || id == REVIEW_ATTRS) && !session_is_inactive(s) ? s : NULL;
     if (!s || !is_reviewed_here(s))
         return NULL;
     if (id == REVIEW_LOCAL)
@@ -177,6 +178,13 @@ static void review_here(struct session *s)
         queue_add(s, REVIEW_DUE);
 }
 
+static void settings_review(struct session *s)
+{
+    reserved_id_log(s);
+    if (s->conn)
+        review_attrs_settings(s->conn);
+}
+
 static void lanes_run(struct shard *sh);
 
 static void on_next_slice(struct shard *sh, void *unused)
@@ -199,7 +207,7 @@ static void lane_run(struct shard *sh, enum review_lane_id id)
         if (s && id == REVIEW_BANNED)
             ban_check(s->conn);
         else if (s && id == REVIEW_ATTRS)
-            review_attrs_settings(s->conn);
+            settings_review(s);
         else if (s && id != REVIEW_LOCAL && v->changes.has_sources)
             sources_ask(s, id);
         else if (s)
@@ -311,7 +319,7 @@ void reviews_on_open(const struct conn *c)
 {
     if (unlikely(c->review_round != c->shard->reviews.round) && is_reviewed_here(c->session))
         queue_add(c->session, REVIEW_DUE);
-    if (conn_attrs_are_outdated(c))
+    if (conn_attrs_are_outdated(c) || conn_id_reservation(c))
         walk_start(c->shard, REVIEW_ATTRS);
 }
 

@@ -22,7 +22,8 @@ void reviews_on_answer(struct shard *sh, void *review);
 
 /* Holds all connections against the bans; the first slice of them at once. */
 void reviews_on_ban(struct shard *sh);
-/* Reviews all connections after a change of a listener's client_attrs or publisher_properties. */
+/* Reviews all connections after a change of a listener's client_attrs or publisher_properties, or of the
+ * reserved client ids. */
 void reviews_on_attrs(struct shard *sh);
 
 /* The next four make up for a change that a walk would miss. */

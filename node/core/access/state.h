@@ -35,7 +35,7 @@ enum review_lane_id {
     REVIEW_RETRY,     /* a user source has failed */
     REVIEW_LOCAL,     /* users of password files and of the built-in database; it asks no source */
     REVIEW_BANNED,    /* connections, against the bans */
-    REVIEW_ATTRS,     /* connections, against the settings of client_attrs.h */
+    REVIEW_ATTRS,     /* connections, against the settings of client_attrs.h and reserved_id.h */
     REVIEW_CONNECTED, /* clients with rights from user sources */
     REVIEW_STORED,    /* the same, offline */
     REVIEW_PACKETS,   /* it only counts the questions for which a packet waits */

@@ -13,8 +13,6 @@ struct settings;
 
 /* n is 0 before the login, and for a client without a tenant. */
 struct bytes conn_tenant(const struct conn *c);
-/* Returns true if a client of an earlier release has chosen the prefix of tenants for this session's id. */
-bool session_predates_tenants(const struct session *s);
 /* Returns true if the session has no tenant, and its listener has got tenants since the last login. */
 bool session_lacks_tenant(const struct session *s);
 /* Returns true if the session is a tenant's, and the whole topic or filter is not inside its mountpoint. */

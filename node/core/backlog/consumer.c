@@ -143,7 +143,7 @@ static char *worker_username_new(const struct message_join *join)
 {
     const struct bytes tenant = client_id_tenant(join->client_id);
     struct bytes name = join->username;
-    if (tenant.n) {
+    if (tenant.n && join->mountpoint.n && !join->lacks_tenant) {
         /* A property of a dead letter has to hold the result. */
         name = utf8_cut(name, UINT16_MAX - (uint32_t)client_id_full_size(tenant, bytes_str("")));
         return client_id_full_new(tenant, name);

@@ -17,6 +17,7 @@
 #include "node/core/publish_out.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 #include "proto/rpc/publish_entry.h"
 #include "proto/rpc/version.h"
 
@@ -117,7 +118,8 @@ void member_join(struct group_member *m)
          .allowed = m->allowed, .qos = m->qos, .partition = s->partition, .node = job_node(sh),
          .backlog_id = member_id(m), .client_id = session_id(s), .is_persistent = session_is_persistent(s),
          .reports_finished = true, .has_old_jobs = m->old_end != 0, .has_names = s->username || s->mount,
-         .username = bytes_str(s->username), .mountpoint = mount_prefix(s->mount));
+         .username = bytes_str(s->username), .mountpoint = mount_prefix(s->mount),
+         .lacks_tenant = !s->has_tenant && client_id_has_tenant_prefix(session_id(s)));
 }
 
 void member_leave(struct group_member *m, enum leave_cause cause)

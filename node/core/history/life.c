@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/history/life.h"
 
+#include "node/core/access/reserved_id.h"
 #include "node/core/history/recording.h"
 #include "node/core/history/scan.h"
 #include "node/core/partition/announce.h"
@@ -38,7 +39,7 @@ void history_free(struct session *s)
 
 void history_restore(struct session *s, const struct record_session *record)
 {
-    if (record->history.bytes_max && client_id_is_history(session_id(s)))
+    if (record_session_is_history(record) && client_id_is_history(session_id(s)))
         history_new(s, record->history);
 }
 
@@ -85,10 +86,8 @@ static struct history *history_open(struct shard *sh, struct partition *p, const
     uint8_t text[HISTORY_ID_MAX];
     const struct bytes id = history_id_put(text, bytes_str(d->name));
     struct session *s = session_find_in(sh, p, id);
-    if (s && s->conn)
-        return NULL;
-    if (s) /* earlier releases have let clients use such ids */
-        session_end(s);
+    if (s)
+        session_displace(s);
     s = session_new_in(sh, p, id, 0);
     s->expiry_s = SECONDS_FOREVER;
     s->version = MQTT_V5;

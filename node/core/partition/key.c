@@ -23,9 +23,14 @@ uint64_t partition_key_hash(const struct partition_key *key, struct bytes name)
     return be64_get(hash);
 }
 
+uint32_t partition_of_whole_id(const struct partition_key *key, uint32_t count, struct bytes client_id)
+{
+    return (uint32_t)(partition_key_hash(key, client_id) >> 32) % count;
+}
+
 uint32_t partition_of_id(const struct partition_key *key, uint32_t count, struct bytes client_id)
 {
-    return (uint32_t)(partition_key_hash(key, client_id_bare(client_id)) >> 32) % count;
+    return partition_of_whole_id(key, count, client_id_bare(client_id));
 }
 
 void partition_key_sample_add(struct partition_key_sample *sample, const struct partition_key *key,
@@ -36,10 +41,9 @@ void partition_key_sample_add(struct partition_key_sample *sample, const struct 
     for (uint32_t n = 0; n < SAMPLE_SESSIONS && store_walk_next(&w); n++) {
         if (w.result != OK || !record_session_read(&r, w.value))
             continue;
-        /* Earlier releases hashed an id together with the prefix of tenants. */
-        const bool counts = r.identity.attrs_digest || !client_id_has_tenant_prefix(r.client_id);
-        sample->sessions += counts;
-        sample->misplaced += counts && partition_of_id(key, count, r.client_id) != partition;
+        sample->sessions++;
+        sample->misplaced += partition_of_id(key, count, r.client_id) != partition &&
+                             partition_of_whole_id(key, count, r.client_id) != partition;
         record_session_fini(&r);
     }
 }

@@ -122,7 +122,8 @@ struct leadership leadership_known(const struct shard *sh, uint32_t partition)
 
 bool partition_has_id(const struct partition *p, struct bytes client_id)
 {
-    return node_partition(p->shard->node, client_id) == p->lead.partition;
+    return node_partition(p->shard->node, client_id) == p->lead.partition ||
+           node_former_partition(p->shard->node, client_id) == p->lead.partition;
 }
 
 bool links_have_all(const struct shard *sh, const bool flags[LINKS], uint64_t patience_ms)

@@ -83,7 +83,7 @@ static bool is_denied(const struct session *s, const struct release *r)
         return false;
     if (!r->owner_n)
         return s->was_contested && !r->token;
-    return !claimant_read(&who, r) || !owner_lets(s, &who);
+    return !claimant_read(&who, r) || (!owner_lets(s, &who) && !owner_displaces(s, &who));
 }
 
 static void deny(struct session *s, struct release *r)

@@ -52,6 +52,12 @@ struct roster_entry {
     bool is_bare; /* it has no local persistent sessions with subscriptions */
     bool reads_format_2;
     bool runs_0_4, is_seen_before_0_4; /* neither: it has not said what it runs */
+    bool has_owner_kinds;              /* RPC_FEATURE_OWNER_KINDS */
 };
+
+static inline bool roster_entry_may_trust_prefixes(const struct roster_entry *e)
+{
+    return !e->is_seen_before_0_4 && !e->has_owner_kinds;
+}
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "node/core/conn.h"
 #include "node/core/partition/state.h"
+#include "node/core/session/session_tenant.h"
 #include "node/core/shard_i.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
@@ -44,6 +45,8 @@ struct session *session_find_any(struct shard *sh, struct bytes id)
     struct session *s = session_find(sh, id);
     if (!s && sh->partitions)
         s = session_find_in(sh, sh->partitions->led[node_partition(sh->node, id)], id);
+    if (!s && sh->partitions && client_id_has_tenant_prefix(id))
+        s = session_find_in(sh, sh->partitions->led[node_former_partition(sh->node, id)], id);
     return s && session_is_hidden(s) ? NULL : s;
 }
 
@@ -176,7 +179,7 @@ void session_sub_del(struct session *s, struct subscription *sub)
 static struct told_topic named_by(const struct session *s, struct bytes topic)
 {
     return (struct told_topic){
-        .topic = topic, .client_id = session_id(s), .username = bytes_str(s->username)};
+        .topic = topic, .client_id = session_own_id(s), .username = bytes_str(s->username)};
 }
 
 struct bytes session_topic(const struct session *s, struct bytes topic)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/session/session_load.h"
 
-#include "node/core/access/tenant.h"
+#include "node/core/access/owner.h"
+#include "node/core/access/reserved_id.h"
 #include "node/core/backlog/backlog.h"
 #include "node/core/history/life.h"
 #include "node/core/partition/state.h"
@@ -104,29 +105,27 @@ static void load_connection(struct session *s, const struct record_session *r)
         s->since_ms = s->shard->wall_ms;
 }
 
-static void reserved_id_log(const struct session *s)
+static void duplicate_end(struct session *s)
 {
-    char id[LOG_ESCAPED_MAX];
-    LOG(s->shard->node->conf.log, LOG_WARNING,
-        "session cannot be resumed client_id=\"%s\" why=\"its prefix is now reserved for tenants\"",
-        log_escape(id, session_id(s)));
+    will_drop(s);
+    s->reports_loss = 0;
+    session_end(s);
 }
 
+/* Returns NULL if a local session has given way to a tenant's: a cluster's backup may have both. */
 static struct session *load_session(struct loader *l, uint64_t number, const struct record_session *r)
 {
     struct shard *sh = l->partition ? l->partition->shard : l->node->shards[node_home(l->node, r->client_id)];
     struct session *older = session_find_in(sh, l->partition, r->client_id);
-    if (older) { /* its end was not stored in time: the newer one counts */
-        will_drop(older);
-        older->reports_loss = 0;
-        session_end(older);
-    }
+    const bool gives_way =
+        older && older->has_tenant && !l->partition && owner_of_record(r).kind == OWNER_KIND_CLIENT;
+    if (older && !gives_way) /* its end was not stored in time: the newer one counts */
+        duplicate_end(older);
     struct session *s = session_new_in(sh, l->partition, r->client_id, number);
     if (s->is_backlog)
         backlog_on_session(s);
     session_restore(s, r);
-    if (session_predates_tenants(s))
-        reserved_id_log(s);
+    reserved_id_log(s);
     s->is_recorded = 1;
     if (l->partition)
         load_connection(s, r);
@@ -140,7 +139,10 @@ static struct session *load_session(struct loader *l, uint64_t number, const str
         history_on_loaded(s, l->rest);
     session_timer_start(s);
     l->loaded++;
-    return s;
+    if (!gives_way)
+        return s;
+    duplicate_end(s);
+    return NULL;
 }
 
 /* Notes where the next slice would begin. Returns true if this one is over. */
@@ -200,7 +202,7 @@ static bool load_all(struct loader *l)
             record_session_shift(&r, l->partition->time_offset);
         const struct session *s = load_session(l, number, &r);
         record_session_fini(&r);
-        is_paused = l->load && slice_ends_at(l, s);
+        is_paused = l->load && s && slice_ends_at(l, s);
     }
     return (is_paused || w.result == ERR_NOTFOUND) && (l->subs.key.n || l->subs.result == ERR_NOTFOUND);
 }

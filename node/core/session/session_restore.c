@@ -6,6 +6,7 @@
 #include "node/core/session/session.h"
 #include "node/core/session/session_record.h"
 #include "proto/base/mem.h"
+#include "proto/topic/attrs.h"
 
 static char *text_new(struct bytes b)
 {
@@ -25,6 +26,7 @@ void session_restore(struct session *s, const struct record_session *r)
     s->is_fresh = r->is_fresh;
     s->is_dormant = r->is_dormant;
     s->is_orphaned = r->is_orphaned;
+    s->has_tenant = attrs_tenant(r->identity.attrs).n != 0;
     history_restore(s, r);
     gate_ident_restore(s, &r->identity);
     if (!r->will)

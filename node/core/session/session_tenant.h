@@ -2,7 +2,7 @@
 #ifndef COVEY_CORE_SESSION_TENANT_H
 #define COVEY_CORE_SESSION_TENANT_H
 
-/* The tenant of a session. A client's session has the tenant in its id. The id of a backlog names a group, so
+/* The tenant of a session. A session with has_tenant has it in its id. The id of a backlog names a group, so
  * a backlog has the tenant in its user name, in the same form: $tenant/acme/anna. */
 
 #include "node/core/session/session.h"
@@ -11,7 +11,15 @@
 /* n is 0 if the session belongs to no tenant. */
 static inline struct bytes session_tenant(const struct session *s)
 {
-    return client_id_tenant(s->is_backlog ? bytes_str(s->username) : session_id(s));
+    if (s->is_backlog)
+        return client_id_tenant(bytes_str(s->username));
+    return s->has_tenant ? client_id_tenant(session_id(s)) : bytes_of(NULL, 0);
+}
+
+/* Returns the id that the session's client knows. */
+static inline struct bytes session_own_id(const struct session *s)
+{
+    return client_id_own(session_id(s), s->has_tenant);
 }
 
 /* Returns the user name without a tenant. */

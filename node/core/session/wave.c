@@ -335,6 +335,7 @@ static void leave(struct session *s)
 {
     struct shard *sh = s->shard;
     struct session *rest = session_new_apart(sh, session_id(s));
+    rest->has_tenant = s->has_tenant;
     rest->subs = s->subs;
     rest->subs_n = s->subs_n;
     s->subs = NULL;

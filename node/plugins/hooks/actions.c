@@ -2,6 +2,7 @@
 #include "node/core/conn.h"
 #include "node/core/publication_route.h"
 #include "node/core/partition/tunnel/edge.h"
+#include "node/core/session/session_tenant.h"
 #include "node/plugins/hooks/plugins.h"
 
 #include "node/core/mount.h"
@@ -10,7 +11,6 @@
 #include "node/core/session/will.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
-#include "proto/base/tenant_id.h"
 
 #include <stdlib.h>
 
@@ -52,18 +52,34 @@ static struct session *client_find(struct shard *sh, struct bytes id)
     return proxy ? proxy : session_find_any(sh, id);
 }
 
+/* Runs the action if this shard knows the client, and else passes it on to `next` at the shard `to`. */
+static void client_action_try(struct shard *sh, struct plugin_publication *pub, uint32_t to,
+                              void (*next)(struct shard *sh, void *pub))
+{
+    if (client_find(sh, pub->client))
+        pub->run(sh, pub);
+    else if (to == sh->number)
+        next(sh, pub);
+    else
+        mail_push(sh, to, &(struct mail){.kind = MAIL_CALL, .u.fn = next, .drop = free, .arg = pub});
+}
+
+static void client_action_at_partition(struct shard *sh, void *arg)
+{
+    struct plugin_publication *pub = arg;
+    client_action_try(sh, pub, node_former_partition_shard(sh->node, pub->client), pub->run);
+}
+
 /* All shards get an action for a client, and one runs it: the client's home, or the shard of its partition if
  * the home does not know the client. */
 static void client_action_run(struct shard *sh, struct plugin_publication *pub,
                               void (*fn)(struct shard *sh, void *pub))
 {
-    const uint32_t of_partition = node_partition_shard(sh->node, pub->client);
-    if (node_home(sh->node, pub->client) != sh->number)
-        free(pub);
-    else if (of_partition == sh->number || client_find(sh, pub->client))
-        fn(sh, pub);
+    pub->run = fn;
+    if (node_home(sh->node, pub->client) == sh->number)
+        client_action_try(sh, pub, node_partition_shard(sh->node, pub->client), client_action_at_partition);
     else
-        mail_push(sh, of_partition, &(struct mail){.kind = MAIL_CALL, .u.fn = fn, .drop = free, .arg = pub});
+        free(pub);
 }
 
 static void publish_here(struct shard *sh, void *arg)
@@ -152,8 +168,7 @@ struct plugin_kick *plugin_kick_new(struct bytes name, bool is_username, bool ha
 static bool kick_matches(const struct plugin_kick *k, const struct session *s)
 {
     if (!k->is_username)
-        return k->name.n == 0 || bytes_eq(k->name, session_id(s)) ||
-               bytes_eq(k->name, client_id_bare(session_id(s)));
+        return k->name.n == 0 || bytes_eq(k->name, session_id(s)) || bytes_eq(k->name, session_own_id(s));
     return s->username ? k->name.n && bytes_eq(k->name, bytes_str(s->username)) : k->name.n == 0;
 }
 

@@ -2,6 +2,7 @@
 #include "node/plugins/hooks/plugins_i.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
+#include "proto/base/tenant_id.h"
 #include "proto/rpc/messages.h"
 
 #include <stdlib.h>
@@ -12,7 +13,7 @@
 void *plugins_control_new(const struct plugin_request *q, uint64_t number)
 {
     struct rpc_buf b = {0};
-    rpc_command_put(&b, &(struct rpc_command){.client_id = q->client.id,
+    rpc_command_put(&b, &(struct rpc_command){.client_id = client_id_own(q->client.id, q->client.has_tenant),
                                               .username = q->client.username,
                                               .address = q->client.address,
                                               .version = q->client.version,

@@ -108,7 +108,7 @@ void plugin_put_request(struct buffer *b, enum plugin_frame kind, const struct p
     };
     struct bytes *v[TEXTS_N];
     size_t n = 0;
-    q.client.id = client_id_bare(q.client.id); /* the id that the plugin has seen at the login */
+    q.client.id = client_id_own(c->id, c->has_tenant); /* as the plugin has seen it at the login */
     texts_of(&q, v);
     for (int i = 0; i < TEXTS_N; i++) {
         h.text_n[i] = v[i]->p ? v[i]->n : NONE;

@@ -89,6 +89,7 @@ struct plugin_client {
     uint8_t version; /* 3, 4 or 5, as in CONNECT */
     bool is_clean;
     bool is_superuser;
+    bool has_tenant; /* id is a full id; plugins get it without the tenant */
     uint32_t subs_n;
 };
 

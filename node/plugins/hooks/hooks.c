@@ -27,8 +27,10 @@ static struct plugin_client client_of(const struct session *s)
 {
     if (s->conn)
         return plugin_client_of(s->conn);
-    return (struct plugin_client){
-        .id = session_id(s), .username = bytes_str(s->username), .address = bytes_of("", 0)};
+    return (struct plugin_client){.id = session_id(s),
+                                  .username = bytes_str(s->username),
+                                  .address = bytes_of("", 0),
+                                  .has_tenant = s->has_tenant};
 }
 
 /* ---- clients --------------------------------------------------------------------------------------- */

@@ -124,9 +124,10 @@ void plugin_call_drop(void *arg);
 /* ---- actions of plugins: MAIL_CALLs that free their argument ---------------------------------------- */
 
 struct plugin_publication {
-    struct plugin_message m; /* points into data */
-    struct bytes client;     /* the only receiver; n 0: all subscribers */
-    uint32_t delay_s;        /* the Will Delay Interval, for a will */
+    struct plugin_message m;                  /* points into data */
+    struct bytes client;                      /* the only receiver; n 0: all subscribers */
+    uint32_t delay_s;                         /* the Will Delay Interval, for a will */
+    void (*run)(struct shard *sh, void *pub); /* what the client's shard is to do */
     uint8_t data[];
 };
 struct plugin_publication *plugin_publication_new(const struct plugin_message *m, struct bytes client);

@@ -26,6 +26,7 @@ struct plugin_client plugin_client_of(const struct conn *c)
         .port = c->peer.port,
         .sockport = c->settings->port,
         .is_superuser = c->is_superuser,
+        .has_tenant = c->settings->has_tenants,
         .keep_alive_s = (uint16_t)conn_keep_alive_s(c),
         .version = c->version,
         .is_clean = s && s->clean_start,

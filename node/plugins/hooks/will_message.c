@@ -39,7 +39,10 @@ bool will_message_hold(struct session *s, const struct message_in *m)
     struct plugin_request q = {
         .events = PLUGIN_BIT(PLUGIN_EVT_MESSAGE),
         .access = PLUGIN_WRITE,
-        .client = {.id = session_id(s), .username = bytes_str(s->username), .address = bytes_of("", 0)},
+        .client = {.id = session_id(s),
+                   .username = bytes_str(s->username),
+                   .address = bytes_of("", 0),
+                   .has_tenant = s->has_tenant},
         .m = {.topic = visible, .payload = m->payload, .qos = m->qos, .retain = m->retain},
         .message_id = message_id_new(sh),
     };

@@ -71,7 +71,7 @@ static void on_and_off(void **state)
                    {"$share/g", NULL},
                    {"$exclusive/a/b", "$exclusive/m/a/b"}};
     struct broker *b = broker_new();
-    struct conn c = {0};
+    struct conn c = {.settings = &b->settings};
     enum reason code = RC_SUCCESS;
     const char *why;
     struct mount *m = mount_new(b->sh, "${clientid}/", &c, bytes_str("m"), bytes_of(NULL, 0), &code, &why);
@@ -117,7 +117,7 @@ static void names_that_make_none(void **state)
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct identity who = {.cert_name = bytes_str(rows[i].cert)};
         struct conn_extra extra = {.identity = &who};
-        struct conn c = {.extra = &extra};
+        struct conn c = {.settings = &b->settings, .extra = &extra};
         enum reason code = RC_SUCCESS;
         const char *why = NULL;
         struct mount *m = mount_new(b->sh, rows[i].template, &c, bytes_str(rows[i].id),

@@ -25,6 +25,21 @@ static void an_owner_keeps_its_bytes(void **state)
                 !decoded.cert_name.n && bytes_eq(decoded.mountpoint, bc));
 }
 
+static void the_kind_of_an_owner_follows_its_names(void **state)
+{
+    const struct owner owner = {.kind = OWNER_KIND_TENANT};
+    const size_t n = owner_size(&owner);
+    uint8_t packed[32];
+    struct owner decoded;
+    (void)state;
+    owner_put(packed, &owner);
+    assert_hex(bytes_of(packed, n), "000000000000000000000000000002");
+    assert_true(owner_read(&decoded, bytes_of(packed, n)) && decoded.kind == OWNER_KIND_TENANT);
+    assert_true(owner_read(&decoded, bytes_of(packed, n - 1)) && decoded.kind == OWNER_KIND_UNKNOWN);
+    packed[n - 1] = OWNER_KINDS;
+    assert_false(owner_read(&decoded, bytes_of(packed, n)));
+}
+
 static void verdicts_on_a_publish_keep_their_bytes(void **state)
 {
     struct buffer denied = {0}, changed = {0};
@@ -174,6 +189,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_owner_keeps_its_bytes),
+        cmocka_unit_test(the_kind_of_an_owner_follows_its_names),
         cmocka_unit_test(verdicts_on_a_publish_keep_their_bytes),
         cmocka_unit_test(verdicts_on_filters_keep_their_bytes),
         cmocka_unit_test(the_hello_of_a_tunnel_keeps_its_bytes),

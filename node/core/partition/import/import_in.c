@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/access/reserved_id.h"
 #include "node/core/backlog/backlog.h"
 #include "node/core/backlog/member.h"
 #include "node/core/access/mount_attrs.h"
@@ -130,6 +131,10 @@ static bool attrs_conflict_resolve(struct intake *t)
 static bool session_begin(struct intake *t)
 {
     const struct owner who = owner_of_record(&t->record);
+    if (t->session && !t->session->is_backlog && owner_displaces(t->session, &who)) {
+        session_displace(t->session);
+        t->session = NULL;
+    }
     /* A backlog's user and mountpoint are those of any of its workers, and may differ between the copies. */
     if (t->session && !t->session->is_backlog &&
         (!owner_lets(t->session, &who) || !attrs_conflict_resolve(t)))

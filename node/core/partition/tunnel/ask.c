@@ -48,7 +48,11 @@ static bool ask_answer(struct partition *p, struct ask *a)
     if (ask_waits(p, a, s))
         return false;
     const bool is_there = s || persist_may_be_ending(&p->persist, session_id_hash(p->shard, id));
-    SEND(p->shard, &a->edge, named, .has_session = is_there, .last_connection = s ? s->connection : 0);
+    /* A second session in the id's former partition would hide the one in today's, so the edge asks again. */
+    if (is_there && !s && node_partition(p->shard->node, id) != p->lead.partition)
+        SEND(p->shard, &a->edge, leader_reset, .is_unused = true);
+    else
+        SEND(p->shard, &a->edge, named, .has_session = is_there, .last_connection = s ? s->connection : 0);
     return true;
 }
 

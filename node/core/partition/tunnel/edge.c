@@ -8,6 +8,7 @@
 #include "node/core/access/enhanced.h"
 #include "node/core/access/gate.h"
 #include "node/core/access/login_order.h"
+#include "node/core/access/reserved_id.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/tunnel/edge_set.h"
 #include "node/core/partition/tunnel/hello.h"
@@ -100,11 +101,12 @@ static bool waits_for_routes(struct edge *e)
     return true;
 }
 
-/* An older leader would ignore the attributes, and pass on a forged property. */
+/* A leader before 0.4.0 would ignore the attributes, and pass on a forged property. */
 static bool leader_is_too_old(const struct edge *e, uint32_t peer)
 {
-    return e->needs_attrs && peer != LINK_SELF &&
-           !(e->shard->partitions->links[peer].features & RPC_FEATURE_CLIENT_ATTRS);
+    const uint64_t features = e->shard->partitions->links[peer].features;
+    return peer != LINK_SELF && ((e->needs_attrs && !(features & RPC_FEATURE_CLIENT_ATTRS)) ||
+                                 (e->has_prefix && rpc_features_trust_prefixes(features)));
 }
 
 void edge_try(struct edge *e)
@@ -196,7 +198,9 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
         return false;
     struct bytes assigned_id = k->client_id.n ? bytes_of(NULL, 0) : connect_id_assign(sh, assigned);
     struct bytes id = k->client_id.n ? k->client_id : assigned_id;
-    if (is_served_here(sh, node_partition(sh->node, id), intent))
+    const bool has_prefix = !c->settings->has_tenants && client_id_is_reservable(id);
+    const uint32_t partition = (has_prefix ? node_former_partition : node_partition)(sh->node, id);
+    if (is_served_here(sh, partition, intent))
         return false;
     struct hello_decided decided = {.connection = (shard_random(sh) ^ sh->node->tag) | 1,
                                     .edge = sh->partitions->links[LINK_SELF].member,
@@ -217,10 +221,12 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
                        .connect = mem_dup(body.p, body.n),
                        .connect_n = body.n,
                        .needs_attrs = listener_needs_attrs(c->settings),
+                       .has_prefix = has_prefix,
                        .stamp = stamp,
                        .arrived_ms = sh->now_ms - login_waited_ms(c),
                        .deadline_ms = sh->now_ms + wait_ms,
-                       .partition = (uint8_t)node_partition(sh->node, id)};
+                       .partition = (uint8_t)partition};
+    e->proxy->has_tenant = c->settings->has_tenants;
     e->proxy->is_proxy = 1;
     e->proxy->will_granted = decided.is_will_granted;
     ptrtab_add(&sh->proxies, e->proxy);
@@ -307,8 +313,25 @@ static void request_send(struct edge *e, enum connect_intent intent, uint64_t la
         free((void *)(uintptr_t)request.hello.p);
 }
 
+/* The id's former partition has no session. Returns true if the edge asks today's partition instead. It
+ * stays while some member would look only in the former one. */
+static bool former_partition_leave(struct edge *e)
+{
+    const uint32_t partition = node_partition(e->shard->node, session_id(e->proxy));
+    if (partition == e->partition || e->was_opened || peers_get(&e->shard->node->peers.seen_before_0_4))
+        return false;
+    tunnel_lose(e);
+    e->partition = (uint8_t)partition;
+    list_del(&e->set_link);
+    list_push(&edge_set_of(e)->visited, &e->set_link);
+    edge_try(e);
+    return true;
+}
+
 static void on_named(struct edge *e, const struct shard_message *m)
 {
+    if (e->has_prefix && !m->named.has_session && former_partition_leave(e))
+        return;
     if (e->was_opened && !may_repeat(e, &m->named)) {
         refuse(e);
         return;

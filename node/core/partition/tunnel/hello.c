@@ -232,8 +232,7 @@ static bool settings_read(struct settings *set, const Covey__Tunnel__Listener *m
                              .edge = m->node,
                              .mountpoint = m->mountpoint,
                              .client_attrs = m->client_attrs,
-                             .has_tenants =
-                                 attrs_find(bytes_str(m->client_attrs), bytes_str(ATTR_TENANT)).n != 0,
+                             .has_tenants = attrs_tenant(bytes_str(m->client_attrs)).n != 0,
                              .publisher_properties = m->publisher_properties,
                              .response_info = m->response_info,
                              .is_receive_max_soft = m->is_receive_max_soft != 0,

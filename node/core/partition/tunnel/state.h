@@ -50,6 +50,7 @@ struct edge {
     bool had_old_leader; /* one that stores no replays has served `subscribes` */
     bool drops_will;
     bool has_disconnect; /* the client has sent one */
+    bool has_prefix;     /* see client_id_is_reservable() */
     bool needs_attrs;    /* see listener_needs_attrs() */
     bool was_opened;     /* a leader may have acted on the CONNECT */
     uint8_t partition;
