@@ -57,7 +57,7 @@ class TestRendering(unittest.TestCase):
     def refusal(self, values: dict[str, Any]) -> str:
         return call("helm", "template", "covey", CHART, "--values", "-", stdin=json.dumps(values), check=False).stderr
 
-    def test_a_client_certificate_is_enough_only_if_a_value_says_so(self) -> None:
+    def test_a_client_certificate_is_enough_if_a_value_says_so(self) -> None:
         def anonymous(**values: Any) -> list[str]:
             return [kind for kind, named in self.config(values)["listeners"].items() if named["default"].get("allow_anonymous")]
         tls = {"existingSecret": "tls", "requireClientCertificate": True}
@@ -67,6 +67,31 @@ class TestRendering(unittest.TestCase):
         self.assertIn("set tls.certificateIsEnough", self.refusal({"tls": tls, "config": {"user_sources": {"db": {"type": "redis"}}}}))
         self.assertIn("needs tls.requireClientCertificate", self.refusal({"tls": {"existingSecret": "tls", "certificateIsEnough": True}}))
 
+    def test_values_of_0_3_0_with_client_certificates(self) -> None:
+        def anonymous(**values: Any) -> list[str]:
+            listeners = self.config({"tls": {"existingSecret": "tls", "requireClientCertificate": True}, **values})["listeners"]
+            return [kind for kind, named in listeners.items() if named["default"].get("allow_anonymous")]
+        self.assertEqual(anonymous(), ["ssl", "wss"])
+        self.assertEqual(anonymous(config={"authentication": {"threads": 4, "built_in_database": "auto"}}), ["ssl", "wss"])
+        for method in ({"jwt": {"jwks_url": "https://a"}}, {"http": {"url": "http://a"}}, {"built_in_database": True}, {"password_file": "/a"}):
+            self.assertEqual(anonymous(config={"authentication": method}), [], method)
+        self.assertEqual(anonymous(extraEnv=[{"name": "COVEY_AUTHENTICATION__HTTP__URL", "value": "http://a"}]), [])
+        self.assertEqual(anonymous(config={"listeners": {"ssl": {"default": {"password_file": "/a"}}}}), ["wss"])
+
+    def test_a_certificate_never_replaces_a_login_unasked(self) -> None:
+        tls = {"existingSecret": "tls", "requireClientCertificate": True}
+        for config in ({"plugins": {"mosquitto": {"a": {}}}}, {"user_sources.db": {"type": "redis"}}, {"authentication.http.url": "http://a"},
+                       {"listeners.ssl.default": {"password_file": "/a"}}, {"listeners": {"ssl.default.password_file": "/a"}}):
+            self.assertIn("set tls.certificateIsEnough", self.refusal({"tls": tls, "config": config}), config)
+        for name in ("COVEY_USER_SOURCES", "COVEY_LISTENERS__SSL__DEFAULT__PASSWORD_FILE"):
+            self.assertIn("set tls.certificateIsEnough", self.refusal({"tls": tls, "extraEnv": [{"name": name, "value": "a"}]}), name)
+
+    def test_values_of_0_3_0_without_an_order(self) -> None:
+        members = {"restricted": {"n": 1}, "fleet": {"n": 2}}
+        config = self.config({"config": {"user_sources": members, "plugins": {"mosquitto": members, "exhook": members}}})
+        for rendered in (config["user_sources"], config["plugins"]["mosquitto"], config["plugins"]["exhook"]):
+            self.assertEqual(list(rendered.items()), sorted(members.items()))
+
     def test_sources_and_plugins_keep_their_order(self) -> None:
         members = {"restricted": {"query": "a < 'b'\n", "n": 2000000}, "fleet": {}, "007": {}}
         config = {"user_sources": members, "plugins": {"mosquitto": members}, "plugins.exhook": members}
@@ -74,7 +99,7 @@ class TestRendering(unittest.TestCase):
         rendered = self.config({"config": config, "order": order})
         for key in ("user_sources", "plugins.mosquitto", "plugins.exhook"):
             self.assertEqual(list(rendered[key].items()), list(members.items()))
-        for names in ([], ["fleet"], [*members, "fleet"]):
+        for names in (["fleet"], [*members, "fleet"]):
             self.assertIn("order.userSources", self.refusal({"config": config, "order": {**order, "userSources": names}}))
 
     def test_the_first_password_and_api_keys_are_only_in_secrets(self) -> None:

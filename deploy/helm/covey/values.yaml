@@ -71,8 +71,8 @@ tls:
   only: false
   # true: a client of the TLS ports needs a certificate that ca.crt of that Secret has signed.
   requireClientCertificate: false
-  # true: such a client needs no user name and no password. false: it also has to log in. With
-  # requireClientCertificate and no password file, you have to choose.
+  # true: such a client needs no user name and no password. false: it also has to log in. null: the certificate is
+  # enough if the values configure no login. With only user sources or plugins, you have to choose.
   certificateIsEnough: null
 
 plugins:
@@ -119,7 +119,7 @@ maintenance: false
 config: {}
 
 # Helm sorts maps by name. If config.user_sources, config.plugins.mosquitto or config.plugins.exhook has several members,
-# list them here in the order in which a node asks them.
+# list them here in the order in which a node asks them. With an empty list, it asks them by name.
 order:
   userSources: []
   mosquitto: []

@@ -53,15 +53,53 @@ resources:
 {{- with .Values.apiKeys }}{{ if .file }}{{ include "covey.name" $ }}-api-keys{{ else }}{{ .existingSecret | default "" }}{{ end }}{{ end -}}
 {{- end }}
 
+{{/* Not empty if the values configure a way to log in for the TLS listener of this kind. Takes (list $ KIND). */}}
+{{- define "covey.hasLogin" -}}
+{{- $top := first . -}}
+{{- $config := $top.Values.config -}}
+{{- include "covey.usersSecret" $top -}}
+{{- range $key, $value := omit ($config.authentication | default dict) "threads" "remembered_passwords" "argon2" -}}
+{{- if and $value (not (has (toString $value) (list "auto" "false"))) }}{{ $key }}{{ end -}}
+{{- end -}}
+{{- $listener := dig "listeners" (last .) "default" dict $config -}}
+{{- if or $listener.password_file $listener.authentication }}listener{{ end -}}
+{{- range $top.Values.extraEnv -}}
+{{- if hasPrefix "COVEY_AUTHENTICATION__" .name }}{{ .name }}{{ end -}}
+{{- end -}}
+{{- end }}
+
+{{/*
+Not empty if a certificate alone admits a client to the TLS listener of this kind. Takes (list $ KIND). Without
+tls.certificateIsEnough, it does so only if nothing in the values may be a login. A user source, a plugin or a dotted key
+may be one, and either guess would do harm: it would let clients skip their password, or lock them out.
+*/}}
+{{- define "covey.certificateIsEnough" -}}
+{{- $v := (first .).Values -}}
+{{- if kindIs "bool" $v.tls.certificateIsEnough -}}
+{{- if $v.tls.certificateIsEnough }}true{{ end -}}
+{{- else if and $v.tls.requireClientCertificate (not (include "covey.hasLogin" .)) -}}
+{{- $names := list -}}
+{{- range $key, $value := $v.config }}{{ if $value }}{{ $names = append $names $key }}{{ end }}{{ end -}}
+{{- range $v.extraEnv }}{{ $names = append $names (.name | trimPrefix "COVEY_" | replace "__" "." | lower) }}{{ end -}}
+{{- $listeners := omit ($v.config.listeners | default dict) "tcp" "ws" (eq (last .) "ssl" | ternary "wss" "ssl") -}}
+{{- range $key, $value := $v.config }}{{ if hasPrefix "listeners." $key }}{{ $_ := set $listeners $key $value }}{{ end }}{{ end -}}
+{{- $mayBeLogin := "(?m)^(user_sources|plugins|authentication[.])|[.\"](password_file|authentication)(\"|$)" -}}
+{{- if regexMatch $mayBeLogin (append $names (toJson $listeners) | join "\n") -}}
+{{- fail "set tls.certificateIsEnough: true admits a client by its certificate alone, false also needs a login" -}}
+{{- end -}}
+true
+{{- end -}}
+{{- end }}
+
 {{/*
 Helm sorts the keys of a map. This removes a map of several members from its parent, and prints it in the order that a
-list of .Values.order gives. Takes (list $ PARENT KEY PATH LIST).
+list of .Values.order gives. With an empty list, the map stays sorted. Takes (list $ PARENT KEY PATH LIST).
 */}}
 {{- define "covey.ordered" -}}
 {{- $parent := index . 1 }}{{ $key := index . 2 }}{{ $path := index . 3 }}{{ $list := index . 4 -}}
 {{- $members := get $parent $key -}}
-{{- if and (kindIs "map" $members) (gt (len $members) 1) -}}
 {{- $names := get ((first .).Values.order | default dict) $list | default list -}}
+{{- if and $names (kindIs "map" $members) (gt (len $members) 1) -}}
 {{- if ne (sortAlpha $names | toJson) (keys $members | sortAlpha | toJson) -}}
 {{- fail (printf "Helm loses the order of config.%s: list each of %s once in order.%s" $path (keys $members | sortAlpha | join ", ") $list) -}}
 {{- end -}}
@@ -102,7 +140,7 @@ listeners:
   {{ $kind }}:
     default:
       bind: "{{ $any }}:{{ $port }}"
-      {{- if $v.tls.certificateIsEnough }}
+      {{- if include "covey.certificateIsEnough" (list $ $kind) }}
       allow_anonymous: true
       {{- end }}
       ssl_options:
@@ -165,10 +203,6 @@ log:
 {{- end -}}
 {{- if and $v.tls.certificateIsEnough (not $v.tls.requireClientCertificate) -}}
 {{- fail "tls.certificateIsEnough needs tls.requireClientCertificate" -}}
-{{- end -}}
-{{- /* Earlier charts let a certificate suffice here, so a default would lock those clients out at an upgrade. */ -}}
-{{- if and $v.tls.requireClientCertificate (not (kindIs "bool" $v.tls.certificateIsEnough)) (not (include "covey.usersSecret" .)) -}}
-{{- fail "set tls.certificateIsEnough: true admits a client by its certificate alone, false also needs a login" -}}
 {{- end -}}
 {{- if and ($v.dashboard).password ($v.dashboard).existingSecret -}}
 {{- fail "give dashboard.password or dashboard.existingSecret, not both" -}}
