@@ -84,6 +84,7 @@ static void source_connections_drop(json_t *sources)
                                        "pool_size",
                                        "request_timeout",
                                        "connection_max_age",
+                                       "connection_max_overdue",
                                        "connection_max_idle",
                                        "cache_ttl"};
     const char *name;

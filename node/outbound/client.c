@@ -85,12 +85,6 @@ uint32_t client_retry_after_ms(CURL *e)
     return (uint32_t)(seconds < CLIENT_RETRY_AFTER_S_MAX ? seconds : CLIENT_RETRY_AFTER_S_MAX) * 1000;
 }
 
-/* libcurl keeps the connections of HTTP requests, and counts their lifetime in seconds. */
-static void lifetime_limit_set(CURL *e, CURLoption option, int64_t max_ms)
-{
-    curl_easy_setopt(e, option, max_ms ? (long)(max_ms / 1000) : (long)INT32_MAX);
-}
-
 void client_prepare(CURL *e, const struct connector_conf *conf)
 {
     const json_t *c = conf->connector;
@@ -107,9 +101,9 @@ void client_prepare(CURL *e, const struct connector_conf *conf)
     curl_easy_setopt(e, CURLOPT_XFERINFODATA, conf);
     curl_easy_setopt(e, CURLOPT_OPENSOCKETFUNCTION, on_socket);
     curl_easy_setopt(e, CURLOPT_OPENSOCKETDATA, conf);
-    if (lifetime_applies(c)) {
-        lifetime_limit_set(e, CURLOPT_MAXLIFETIME_CONN, option_int(c, "connection_max_age"));
-        lifetime_limit_set(e, CURLOPT_MAXAGE_CONN, option_int(c, "connection_max_idle"));
+    if (lifetime_applies(c)) { /* libcurl keeps the connections of HTTP requests, and counts in seconds */
+        const int64_t idle_ms = option_int(c, "connection_max_idle");
+        curl_easy_setopt(e, CURLOPT_MAXAGE_CONN, idle_ms ? (long)(idle_ms / 1000) : (long)INT32_MAX);
     }
     client_tls_prepare(e, c);
 }

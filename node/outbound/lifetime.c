@@ -6,16 +6,34 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
+enum {
+    RETRY_PAUSE_MS = 5000,
+    RETRY_FACTOR = 10, /* times the duration of an attempt, which holds up the other work of its thread */
+};
+
 static bool limit_is_reached(const json_t *record, const char *key, uint64_t since_ms, uint64_t now_ms)
 {
     const uint64_t max_ms = (uint64_t)option_int(record, key);
     return max_ms && now_ms >= since_ms + max_ms;
 }
 
+bool lifetime_is_due(const struct lifetime *l, const json_t *record, uint64_t now_ms)
+{
+    return limit_is_reached(record, "connection_max_age", l->opened_ms, now_ms);
+}
+
 bool lifetime_is_over(const struct lifetime *l, const json_t *record, uint64_t now_ms)
 {
-    return limit_is_reached(record, "connection_max_age", l->opened_ms, now_ms) ||
+    const uint64_t overdue_ms = (uint64_t)option_int(record, "connection_max_overdue");
+    return limit_is_reached(record, "connection_max_age", l->opened_ms + overdue_ms, now_ms) ||
            limit_is_reached(record, "connection_max_idle", l->used_ms, now_ms);
+}
+
+uint64_t lifetime_retry_at_ms(const json_t *record, uint64_t began_ms, uint64_t now_ms)
+{
+    const uint64_t age_ms = (uint64_t)option_int(record, "connection_max_age");
+    return now_ms + (age_ms && age_ms < RETRY_PAUSE_MS ? age_ms : RETRY_PAUSE_MS) +
+           RETRY_FACTOR * (now_ms - began_ms);
 }
 
 bool lifetime_applies(const json_t *record)

@@ -3,7 +3,8 @@
 #define COVEY_OUTBOUND_LIFETIME_H
 
 /* Limits how long a connection to a database or a web server lives. After a failover only a new connection
- * finds the new server, and firewalls drop idle connections without a reset. */
+ * finds the new server, and firewalls drop idle connections without a reset. A connection that has reached
+ * its age serves on until a successor works: a server may refuse new connections and still serve old ones. */
 
 #include "node/outbound/outbound.h"
 #include "node/schema/schema.h"
@@ -12,6 +13,8 @@
 #define LIFETIME_KEYS \
     SCHEMA_KEY("connection_max_age", DURATION, "when a connection is replaced, so that it follows a failover", \
         .def = "1m", .flags = SCHEMA_NO_LIMIT, .min = 1000, .max = 365 * 86400000ll), \
+    SCHEMA_KEY("connection_max_overdue", DURATION, "how much longer that connection is kept while no new one works", \
+        .def = "1h", .min = 0, .max = 365 * 86400000ll), \
     SCHEMA_KEY("connection_max_idle", DURATION, "when a connection that is not used is closed", \
         .def = "30s", .flags = SCHEMA_NO_LIMIT, .min = 1000, .max = 365 * 86400000ll)
 /* clang-format on */
@@ -19,8 +22,13 @@
 struct lifetime {
     uint64_t opened_ms, used_ms; /* monotonic */
 };
-/* Returns true if the connection has reached one of the record's limits. */
+/* Returns true if the connection has reached its age, and needs a successor. */
+bool lifetime_is_due(const struct lifetime *l, const json_t *record, uint64_t now_ms);
+/* Returns true if the connection has to end even without a successor. */
 bool lifetime_is_over(const struct lifetime *l, const json_t *record, uint64_t now_ms);
+/* Returns when to try again after a successor has failed. The attempt has lasted from `began_ms` until now.
+ */
+uint64_t lifetime_retry_at_ms(const json_t *record, uint64_t began_ms, uint64_t now_ms);
 /* Returns true if the record's table has LIFETIME_KEYS. MQTT has sessions and its own keep alive instead. */
 bool lifetime_applies(const json_t *record);
 

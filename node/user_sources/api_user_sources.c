@@ -169,6 +169,7 @@ API_SHAPE(user_source_shape, "user_source", API_HAS("node", STRING, "The node th
           API_MAY("silent_ms", INT, "The time since its last answer, if there was one"),
           API_MAY("node_ready", BOOL, "Whether the node's /readyz answers 200"),
           API_MAY("error", STRING, "Why it is failing"),
+          API_MAY("renewal_error", STRING, "Why new connections fail, while the node keeps its old ones"),
           API_MAY("unusable_row", STRING, "A row that Covey cannot use, and why"));
 API_SHAPE(login_shape, "user_source_login", API_MAY("username", STRING, "The user name"),
           API_MAY("password", STRING, "The password; without one, all else is checked"),

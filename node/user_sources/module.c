@@ -12,7 +12,13 @@
 extern const struct api_route api_routes_user_sources[];
 extern const struct admin_module user_sources_module;
 
-enum { ALARM_USERS_DELETED, ALARM_ACL_ENTRIES_DELETED, ALARM_USER_SOURCE, ALARM_USER_SOURCE_ROW };
+enum {
+    ALARM_USERS_DELETED,
+    ALARM_ACL_ENTRIES_DELETED,
+    ALARM_USER_SOURCE,
+    ALARM_USER_SOURCE_ROW,
+    ALARM_USER_SOURCE_RENEWAL
+};
 static const struct alarm_help user_source_alarms[] = {
     [ALARM_USERS_DELETED] =
         {
@@ -54,6 +60,15 @@ static const struct alarm_help user_source_alarms[] = {
             "Correct the row that the alarm names; `covey ctl auth test USER` shows more. The alarm ends by "
             "itself.",
         },
+    [ALARM_USER_SOURCE_RENEWAL] =
+        {
+            "Authentication servers",
+            "user_source_renewal/SOURCE",
+            LEVEL_WARNING,
+            "New connections to a user source fail. The node keeps its old ones for connection_max_overdue, "
+            "and logins fail after that.",
+            "Read the cause in the alarm. Check the server's limit of connections, the password and DNS.",
+        },
     {0},
 };
 
@@ -65,6 +80,10 @@ static void user_sources_look(struct admin_env *env, uint64_t wall_ms)
         const json_t *source = json_array_get(sources, i);
         if (!failing && strcmp(json_str(source, "status"), "failing") == 0)
             failing = json_str(source, "name");
+        if (json_str(source, "renewal_error"))
+            alarm_on(&env->alarms, wall_ms, &user_source_alarms[ALARM_USER_SOURCE_RENEWAL],
+                     json_str(source, "name"), "Logins use old connections, because a new one fails: %s",
+                     json_str(source, "renewal_error"));
         if (json_str(source, "unusable_row"))
             alarm_on(&env->alarms, wall_ms, &user_source_alarms[ALARM_USER_SOURCE_ROW],
                      json_str(source, "name"), "Covey cannot use a row: %s",

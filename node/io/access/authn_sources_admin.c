@@ -80,6 +80,8 @@ json_t *authn_sources_list(struct authn *a)
                       h.is_reachable, "silent_ms",
                       h.silent_ms == UINT64_MAX ? NULL : json_integer((json_int_t)h.silent_ms), "error",
                       h.is_failing ? json_string(h.error) : NULL));
+        if (*h.renewal_error)
+            json_object_set_new(json_array_get(list, i), "renewal_error", json_string(h.renewal_error));
         source_set_row_show(set, i, json_array_get(list, i));
     }
     hook_pool_unref(p);

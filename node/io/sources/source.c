@@ -59,7 +59,7 @@ struct source *source_new(const struct source_conf *conf, bool allows_link_local
     s->conf = conf;
     s->outbound = (struct connector_conf){
         .connector = conf->record, .is_stopping = &s->is_stopping, .allows_link_local = allows_link_local};
-    s->pool = connection_pool_new(driver, &s->outbound);
+    s->pool = connection_pool_new(driver, &s->outbound, &s->ping);
     s->ping = (struct query){.purpose = "ping", .words = {bytes_str(driver->ping)}, .n = 1};
     s->log = log;
     s->cache = conf->cache_ms || conf->stale_ms ? row_cache_new() : NULL;
@@ -214,6 +214,7 @@ void source_health_get(struct source *s, struct source_health *out)
                                   .silent_ms = s->answered_ms ? mono_ms() - s->answered_ms : UINT64_MAX};
     memcpy(out->error, is_out || !s->failed.n ? s->error : s->failed.v[0].error, sizeof out->error);
     pthread_mutex_unlock(&s->lock);
+    connection_pool_renewal_error_get(s->pool, out->renewal_error);
 }
 
 bool source_is_down(struct source *s)

@@ -26,7 +26,7 @@ void source_free(struct source *s); /* nobody uses it any more */
 /* Runs a query as l->fetch does (node/auth/dialect/dialect.h). Blocks. */
 enum lookup_result source_fetch(struct source *s, struct lookup *l, const struct query *q,
                                 enum source_cache cache, struct rows *out);
-/* Keeps the source's state current without logins: closes old connections, pings a server that has not
+/* Keeps the source's state current without logins: replaces old connections, pings a server that has not
  * answered lately, and repeats the queries that have failed. One thread calls it about once a second. Blocks.
  */
 void source_probe(struct source *s);
@@ -36,6 +36,7 @@ struct source_health {
     bool is_reachable;               /* the server has answered the last attempt */
     uint64_t silent_ms;              /* since its last answer; UINT64_MAX: there was none */
     char error[CONNECTOR_ERROR_MAX]; /* why it is failing */
+    char renewal_error[CONNECTOR_ERROR_MAX]; /* why old connections get no successor, or "" */
 };
 void source_health_get(struct source *s, struct source_health *out);
 

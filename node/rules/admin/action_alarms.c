@@ -8,7 +8,13 @@
 
 enum { GRACE_MS = 30000 }; /* a server that merely restarts is back within this time */
 
-enum { ALARM_ACTION_WAITS, ALARM_ACTION_DELETED, ALARM_SOURCE_DOWN, ALARM_CONNECTOR_UNSUPPORTED };
+enum {
+    ALARM_ACTION_WAITS,
+    ALARM_ACTION_RENEWAL,
+    ALARM_ACTION_DELETED,
+    ALARM_SOURCE_DOWN,
+    ALARM_CONNECTOR_UNSUPPORTED
+};
 const struct alarm_help action_alarms[] = {
     [ALARM_ACTION_WAITS] =
         {
@@ -18,6 +24,15 @@ const struct alarm_help action_alarms[] = {
             "The server of an action has accepted no message for 30 seconds. The messages wait on disk.",
             "Read the server's error in `covey ctl rules actions`. Repair the server, or correct the "
             "connector or the action. The node then sends the messages.",
+        },
+    [ALARM_ACTION_RENEWAL] =
+        {
+            "Rules and bridges",
+            "action_renewal/ACTION",
+            LEVEL_WARNING,
+            "New connections to the server of an action fail. The node keeps the old one for "
+            "connection_max_overdue, and messages wait on disk after that.",
+            "Read the cause in the alarm. Check the server's limit of connections, the password and DNS.",
         },
     [ALARM_ACTION_DELETED] =
         {
@@ -99,8 +114,13 @@ void action_alarms_check(struct alarms *a, struct rule_registry *b, uint64_t wal
     sources_check(a, b, wall_ms);
     orphans_check(a, rule_registry_action_manager(b), wall_ms);
     json_object_foreach ((json_t *)(uintptr_t)rule_registry_actions(b), id, record) {
-        if (!action_manager_status_get(rule_registry_action_manager(b), id, &info) || !info.messages ||
-            !info.is_running || info.run.state != CONNECTOR_DISCONNECTED ||
+        if (!action_manager_status_get(rule_registry_action_manager(b), id, &info) || !info.is_running)
+            continue;
+        if (info.run.state == CONNECTOR_CONNECTED && *info.run.renewal_error)
+            alarm_on(a, wall_ms, &action_alarms[ALARM_ACTION_RENEWAL], id,
+                     "The action uses its old connection, because a new one fails: %s",
+                     info.run.renewal_error);
+        if (!info.messages || info.run.state != CONNECTOR_DISCONNECTED ||
             mono_ms() - info.run.since_ms < GRACE_MS)
             continue;
         alarm_on(a, wall_ms, &action_alarms[ALARM_ACTION_WAITS], id,

@@ -12,6 +12,7 @@ covey_library(NAME node_rules_connectors SOURCES
   poison.c
   ready_set.c
   record_option.c
+  renewal.c
   retarget.c
   sender.c
   sender_status.c

@@ -91,9 +91,9 @@ struct connector_type {
     void (*send)(void *instance, struct send_job *const *jobs, uint32_t n);
     /* Optional. Called about once a second, also without jobs, to keep a connection alive. */
     void (*keep_alive)(void *instance);
-    /* Optional. Closes the connection, which has reached a limit of node/outbound/lifetime.h. The next send()
-     * opens another one. */
-    void (*disconnect)(void *instance);
+    /* Optional. Lets no further request use the present connections (renewal.h). Without it, the whole
+     * instance is replaced, so a type with LIFETIME_KEYS needs it if send() leaves jobs in flight. */
+    void (*retire)(void *instance);
     /* Checks that the server is reachable. On failure returns false and fills `error`. */
     bool (*probe)(void *instance, char error[CONNECTOR_ERROR_MAX]);
 };

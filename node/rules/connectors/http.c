@@ -43,6 +43,7 @@ struct http {
     uint64_t batches;         /* the last batch_id that was given out */
     uint64_t key_seed;        /* sets the Idempotency-Keys of this node apart */
     uint32_t failures_in_row; /* consecutive requests that need a retry */
+    uint64_t retired_ms;      /* monotonic; older connections are not reused; 0: all are */
     struct transfer slots[HTTP_POOL_MAX];
 };
 
@@ -88,6 +89,19 @@ static void http_close(void *instance)
     curl_multi_cleanup(h->multi);
     free(h);
     curl_global_cleanup();
+}
+
+static void http_retire(void *instance)
+{
+    ((struct http *)instance)->retired_ms = mono_ms();
+}
+
+/* libcurl can only limit the age of the connections that it reuses, in seconds from 1 on. */
+static void retired_exclude(const struct http *h, CURL *easy)
+{
+    const long age_s = (long)((mono_ms() - h->retired_ms) / 1000);
+    if (h->retired_ms)
+        curl_easy_setopt(easy, CURLOPT_MAXLIFETIME_CONN, age_s ? age_s : 1L);
 }
 
 /* ---- requests ------------------------------------------------------------------------------------- */
@@ -219,6 +233,7 @@ static void transfer_begin(struct http *h, struct transfer *t)
         client_prepare(t->easy, &h->conf);
         curl_easy_setopt(t->easy, CURLOPT_PRIVATE, t);
     }
+    retired_exclude(h, t->easy);
     h->batches++;
     for (uint32_t i = 0; i < t->jobs_n; i++) {
         t->jobs[i]->result = SEND_IN_FLIGHT;
@@ -405,5 +420,6 @@ const struct connector_type connector_http = {
     .open = http_open,
     .close = http_close,
     .send = http_send,
+    .retire = http_retire,
     .probe = http_probe,
 };

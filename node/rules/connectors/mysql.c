@@ -88,9 +88,8 @@ static void statement_drop(struct mysql *m)
     m->sql = NULL;
 }
 
-static void disconnect(void *instance)
+static void disconnect(struct mysql *m)
 {
-    struct mysql *m = instance;
     statement_drop(m);
     if (m->conn)
         lib.mysql_close(m->conn);
@@ -281,6 +280,5 @@ const struct connector_type connector_mysql = {
     .open = mysql_open,
     .close = mysql_destroy,
     .send = mysql_send,
-    .disconnect = disconnect,
     .probe = mysql_probe,
 };

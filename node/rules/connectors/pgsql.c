@@ -61,9 +61,8 @@ static void description_drop(struct pgsql *p)
     p->described = NULL;
 }
 
-static void disconnect(void *instance)
+static void disconnect(struct pgsql *p)
 {
-    struct pgsql *p = instance;
     description_drop(p);
     if (p->conn)
         lib.PQfinish(p->conn);
@@ -262,6 +261,5 @@ const struct connector_type connector_pgsql = {
     .open = pgsql_open,
     .close = pgsql_close,
     .send = pgsql_send,
-    .disconnect = disconnect,
     .probe = pgsql_probe,
 };

@@ -239,11 +239,6 @@ static void redis_close(void *instance)
     curl_global_cleanup();
 }
 
-static void redis_disconnect(void *instance)
-{
-    redis_client_close(&((struct redis *)instance)->client);
-}
-
 static bool redis_probe(void *instance, char error[CONNECTOR_ERROR_MAX])
 {
     struct redis *r = instance;
@@ -258,6 +253,5 @@ const struct connector_type connector_redis = {
     .open = redis_open,
     .close = redis_close,
     .send = redis_send,
-    .disconnect = redis_disconnect,
     .probe = redis_probe,
 };

@@ -2,8 +2,8 @@
 #include "node/rules/connectors/sender.h"
 
 #include "node/core/node.h"
-#include "node/outbound/lifetime.h"
 #include "node/rules/connectors/poison.h"
+#include "node/rules/connectors/renewal.h"
 #include "node/rules/connectors/stored_queue.h"
 #include "node/rules/connectors/window.h"
 #include "proto/base/clock.h"
@@ -28,7 +28,7 @@ struct sender {
     struct sender_conf conf;
     json_t *connector, *parameters;
     void *instance;
-    struct lifetime lifetime; /* of the instance's connection, which may be younger; zeros: it has none */
+    struct renewal renewal;
     struct window window;
     struct poison_detector poison_detector;
     const struct window_item *canary; /* may overtake the requests of its client; or NULL */
@@ -309,22 +309,6 @@ static const struct window_item *canary_pick(struct sender *r)
     return r->has_suspects ? poison_pick_canary(&r->poison_detector, &r->window) : NULL;
 }
 
-static void connection_use_note(struct sender *r)
-{
-    r->lifetime.used_ms = mono_ms();
-    if (!r->lifetime.opened_ms)
-        r->lifetime.opened_ms = r->lifetime.used_ms;
-}
-
-static void connection_expire(struct sender *r)
-{
-    if (!r->conf.type->disconnect || !r->lifetime.opened_ms ||
-        !lifetime_is_over(&r->lifetime, r->connector, mono_ms()))
-        return;
-    r->conf.type->disconnect(r->instance);
-    r->lifetime = (struct lifetime){0};
-}
-
 /* A backoff spares a server that is overloaded. One that was unreachable gets its requests when it is back.
  * Returns false if no probe was due. */
 static bool return_probe(struct sender *r)
@@ -334,7 +318,7 @@ static bool return_probe(struct sender *r)
         return false;
     const bool was_unreachable = r->is_unreachable;
     r->is_unreachable = !r->conf.type->probe(r->instance, error);
-    connection_use_note(r);
+    renewal_use_note(&r->renewal);
     r->probe_at_ms = r->is_unreachable && r->window.items_n ? mono_ms() + PROBE_MS : 0;
     if (r->is_unreachable || !was_unreachable)
         return true;
@@ -352,7 +336,7 @@ static bool round_send(struct sender *r, struct send_job *const *jobs, uint32_t 
     sender_monitor_inflight_set(&r->monitor, n);
     poison_round_begin(&r->poison_detector, jobs, n);
     r->conf.type->send(r->instance, jobs, n);
-    connection_use_note(r);
+    renewal_use_note(&r->renewal);
     const bool has_refusal = failures_process(r, s);
     r->has_suspects = false;
     for (uint32_t k = 0; k < r->window.items_n; k++)
@@ -404,14 +388,15 @@ static void *run(void *arg)
     r->instance = r->conf.type->open(&conf);
     if (!is_stopping(r)) {
         bool is_reachable = r->conf.type->probe(r->instance, error);
-        connection_use_note(r);
+        renewal_use_note(&r->renewal);
         sender_monitor_state_set(&r->monitor, is_reachable ? CONNECTOR_CONNECTED : CONNECTOR_DISCONNECTED,
                                  error);
     }
     while (!is_stopping(r)) {
         sender_monitor_log(&r->monitor);
         round_run(r);
-        connection_expire(r);
+        r->instance = renewal_run(&r->renewal, r->conf.type, &conf, r->instance);
+        sender_monitor_renewal_set(&r->monitor, r->renewal.error);
         if (r->conf.type->keep_alive)
             r->conf.type->keep_alive(r->instance);
     }

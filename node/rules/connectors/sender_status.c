@@ -25,6 +25,13 @@ void sender_monitor_state_set(struct sender_monitor *m, enum connector_state sta
     pthread_mutex_unlock(&m->lock);
 }
 
+void sender_monitor_renewal_set(struct sender_monitor *m, const char *error)
+{
+    pthread_mutex_lock(&m->lock);
+    snprintf(m->status.renewal_error, sizeof m->status.renewal_error, "%s", error);
+    pthread_mutex_unlock(&m->lock);
+}
+
 void sender_monitor_inflight_set(struct sender_monitor *m, uint32_t n)
 {
     pthread_mutex_lock(&m->lock);

@@ -28,8 +28,9 @@ struct sender_failure {
 };
 struct sender_status {
     enum connector_state state;
-    uint64_t since_ms;               /* monotonic time of the last change of `state` */
-    char error[CONNECTOR_ERROR_MAX]; /* the reason for CONNECTOR_DISCONNECTED */
+    uint64_t since_ms;                       /* monotonic time of the last change of `state` */
+    char error[CONNECTOR_ERROR_MAX];         /* the reason for CONNECTOR_DISCONNECTED */
+    char renewal_error[CONNECTOR_ERROR_MAX]; /* see struct renewal */
     uint32_t inflight;
     struct sender_failure failures[SENDER_FAILURES_KEPT]; /* the latest rejections, newest first */
     uint32_t failures_n;
@@ -51,6 +52,7 @@ struct sender_monitor {
 void sender_monitor_init(struct sender_monitor *m, struct log_sink *log, struct bytes action);
 void sender_monitor_fini(struct sender_monitor *m); /* logs the remaining rejections */
 void sender_monitor_state_set(struct sender_monitor *m, enum connector_state state, const char *error);
+void sender_monitor_renewal_set(struct sender_monitor *m, const char *error);
 void sender_monitor_inflight_set(struct sender_monitor *m, uint32_t n);
 /* Adds a rejected job to status.failures, and any other to status.retries. */
 void sender_monitor_failure_add(struct sender_monitor *m, const struct send_job *job);
