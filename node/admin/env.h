@@ -38,9 +38,10 @@ struct timeline;
 struct traces;
 struct supervisor;
 
-/* One key of the configuration, as it was loaded. Only `compared` and `own` may hold a secret. */
+/* One key of the configuration, as it was loaded. Only `text`, `compared` and `own` may hold a secret. */
 struct admin_setting {
     const char *key, *value;
+    const char *text; /* the value, also if it is a secret */
     const char *from; /* "default", "covey.yaml:12", "COVEY_NODE__NAME" */
     const char *def, *help, *allowed;
     const char *type, *keyword; /* "size" and "infinity"; the keyword may be NULL */

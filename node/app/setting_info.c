@@ -115,6 +115,7 @@ static struct admin_setting setting_info(const struct config *conf, const struct
     const struct config_key *key = item->key;
     struct admin_setting m = {.key = item->path,
                               .value = config_item_shown(item),
+                              .text = item->text,
                               .from = item->where,
                               .def = key->def,
                               .help = config_key_about(key, arena),

@@ -6,6 +6,7 @@ covey_library(NAME node_outbound SOURCES
   library.c
   lifetime.c
   option.c
+  pem_files.c
   pem_text.c
   DEPS node_libcurl node_schema proto_base
   LIBS PkgConfig::JANSSON OpenSSL::SSL Threads::Threads ${CMAKE_DL_LIBS})

@@ -115,6 +115,13 @@ bool client_tls_validate(const json_t *connector, char error[CONNECTOR_ERROR_MAX
 
 /* ---- options of libcurl ----------------------------------------------------------------------------- */
 
+static CURLcode on_context_texts(CURL *e, void *ctx, void *ssl)
+{
+    char error[CONNECTOR_ERROR_MAX];
+    (void)e;
+    return texts_use(ctx, ssl, error) ? CURLE_OK : CURLE_SSL_CERTPROBLEM;
+}
+
 void client_tls_prepare(CURL *e, const json_t *connector)
 {
     static const struct {
@@ -145,6 +152,8 @@ void client_tls_prepare(CURL *e, const json_t *connector)
     for (size_t i = 0; i < array_len(texts); i++)
         if (has(ssl, texts[i].name))
             curl_easy_setopt(e, texts[i].option, option_text(ssl, texts[i].name, ""));
+    curl_easy_setopt(e, CURLOPT_SSL_CTX_FUNCTION, on_context_texts);
+    curl_easy_setopt(e, CURLOPT_SSL_CTX_DATA, ssl);
 }
 
 /* ---- options that only OpenSSL has ------------------------------------------------------------------ */
@@ -172,9 +181,7 @@ static CURLcode on_context(CURL *e, void *ctx, void *ssl)
 {
     const struct bytes alpn = bytes_str(option_text(ssl, "alpn", ""));
     uint8_t list[UINT8_MAX + 1] = {(uint8_t)alpn.n};
-    char error[CONNECTOR_ERROR_MAX];
-    (void)e;
-    if (!texts_use(ctx, ssl, error))
+    if (on_context_texts(e, ctx, ssl) != CURLE_OK)
         return CURLE_SSL_CERTPROBLEM;
     SSL_CTX_set_mode(ctx, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_ENABLE_PARTIAL_WRITE);
     if (option_bool(ssl, "system_cas", false) && SSL_CTX_set_default_verify_paths(ctx) != 1)

@@ -11,6 +11,7 @@
 
 /* Checks what the table of keys cannot: the ALPN protocol, the lists of ciphers and the pre-shared key. */
 bool client_tls_validate(const json_t *connector, char error[CONNECTOR_ERROR_MAX]);
+/* `connector` must outlive the handle. */
 void client_tls_prepare(CURL *e, const json_t *connector);
 /* Adds the options of a raw connection. `connector` must outlive the handle. */
 void client_tls_prepare_raw(CURL *e, const json_t *connector);

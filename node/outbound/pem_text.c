@@ -66,11 +66,18 @@ const char *pem_text_chain_use(SSL_CTX *ctx, const char *text)
     return pem_blocks_end(blocks, used ? NULL : NO_CERTIFICATE);
 }
 
-const char *pem_text_key_use(SSL_CTX *ctx, const char *text)
+EVP_PKEY *pem_text_key_read(const char *text)
 {
     char passphrase[] = "";
     BIO *bio = pem_text_open(text);
     EVP_PKEY *key = PEM_read_bio_PrivateKey(bio, NULL, NULL, passphrase);
+    BIO_free(bio);
+    return key;
+}
+
+const char *pem_text_key_use(SSL_CTX *ctx, const char *text)
+{
+    EVP_PKEY *key = pem_text_key_read(text);
     const char *fault = NULL;
     if (!key && strstr(text, "ENCRYPTED"))
         fault =
@@ -80,7 +87,6 @@ const char *pem_text_key_use(SSL_CTX *ctx, const char *text)
     else if (SSL_CTX_use_PrivateKey(ctx, key) != 1 || SSL_CTX_check_private_key(ctx) != 1)
         fault = "is not the key of the first certificate";
     EVP_PKEY_free(key);
-    BIO_free(bio);
     ERR_clear_error();
     return fault;
 }

@@ -2,8 +2,8 @@
 #ifndef COVEY_OUTBOUND_PEM_TEXT_H
 #define COVEY_OUTBOUND_PEM_TEXT_H
 
-/* Certificates and keys that are given as PEM text instead of as files, for listeners and bridges. The text
- * may be as people paste it: with a BOM, CRLF or indented lines.
+/* Certificates and keys that are given as PEM text instead of as files, for listeners, bridges and
+ * connectors. The text may be as people paste it: with a BOM, CRLF or indented lines.
  *
  * A function that uses a text returns why it cannot, as a static string, or NULL. */
 
@@ -11,6 +11,9 @@
 
 /* Returns the text without the BOM, empty lines, and blanks around lines. From malloc(). */
 char *pem_text_tidy(const char *text);
+
+/* Returns the first private key, which the caller frees, or NULL. */
+EVP_PKEY *pem_text_key_read(const char *text);
 
 /* The first certificate is the context's own, and the others are its chain. */
 const char *pem_text_chain_use(SSL_CTX *ctx, const char *text);

@@ -15,6 +15,10 @@
     SCHEMA_KEY("ssl.cacertfile", STRING, "PEM file with the CAs of the server's certificate; those of the system if absent"), \
     SCHEMA_KEY("ssl.certfile", STRING, "PEM file with the client certificate of this node"), \
     SCHEMA_KEY("ssl.keyfile", STRING, "PEM file with the key of the client certificate")
+#define SSL_TEXT_KEYS \
+    SCHEMA_KEY("ssl.cacert", STRING, "the CAs of the server's certificate as PEM text, in place of cacertfile"), \
+    SCHEMA_KEY("ssl.cert", STRING, "the client certificate as PEM text, in place of certfile"), \
+    SCHEMA_KEY("ssl.key", STRING, "the key of that certificate as PEM text")
 /* clang-format on */
 
 #endif

@@ -118,9 +118,15 @@ struct secret_walk {
     void *ctx;
 };
 
+/* A certificate may have been pasted together with its key. */
+static bool is_private_key(const char *section, const char *key, const char *value)
+{
+    return strcmp(section, "ssl") == 0 && (strcmp(key, "key") == 0 || strstr(value, "PRIVATE KEY-----"));
+}
+
 bool field_is_secret(const char *section, const char *key, const char *value, enum secret_class class)
 {
-    if (option_is_secret(key))
+    if (option_is_secret(key) || is_private_key(section, key, value))
         return true;
     if (class == SECRETS_BY_NAME)
         return false;

@@ -3,6 +3,7 @@
 
 #include "node/admin/secrets/json_diff.h"
 #include "node/admin/secrets/redact.h"
+#include "node/rules/connectors/keys.h"
 
 #include <fnmatch.h>
 #include <stdio.h>
@@ -10,7 +11,7 @@
 /* clang-format off */
 static const char *const not_addresses[] = {
     /* of all kinds */
-    "enable", "name", "description", "created_at", "modified_at", "stamp", "node",
+    "enable", "name", "description", "created_at", "modified_at", "stamp", "node", FILES_GUARDED,
     "*_timeout", "*_interval", "*_ttl", "*_size", "max_*", "keepalive", "tcp_keepalive.*",
     "connection_max_*",
     /* credentials */
@@ -124,32 +125,38 @@ bool binding_check(const char *section, const struct schema *schema, const json_
 
 /* ---- files ---- */
 
-/* Looks at the new values of a diff. `except` ends with NULL. */
-static const char *file_field(const struct schema *schema, const json_t *diff, const char *const *except)
+const char *binding_file_find(const struct schema *schema, const json_t *record)
 {
-    for (size_t i = 0; i < json_array_size(diff); i++) {
-        const struct json_diff_field f = json_diff_at(diff, i);
-        if (!json_string_length(f.after) || !is_one_of(f.path, files) || is_one_of(f.path, except))
+    json_t *now = schema_resolve(schema, record), *all = json_diff("", NULL, now);
+    const char *found = NULL;
+    for (size_t i = 0; !found && i < json_array_size(all); i++) {
+        const struct json_diff_field f = json_diff_at(all, i);
+        if (!json_string_length(f.after) || !is_one_of(f.path, files))
             continue;
         const struct schema_key *key = schema_find(schema, f.path);
         if (key && key->type == SCHEMA_STRING) /* not a header, nor the template of a URL's path */
-            return key->path;
+            found = key->path;
     }
-    return NULL;
+    json_decref(all);
+    json_decref(now);
+    return found;
 }
 
-const char *binding_file_find(const struct schema *schema, const json_t *record, const json_t *before,
-                              bool may_name_ca)
+const char *const binding_key_files[] = {"certfile", "keyfile", NULL};
+
+void binding_files_mark(json_t *connector, const json_t *before)
 {
-    static const char *const none[] = {NULL}, *const cas[] = {"ssl.cacertfile", NULL};
-    json_t *old = before ? schema_resolve(schema, before) : NULL, *now = schema_resolve(schema, record);
-    json_t *changed = json_diff("", old, now), *all = json_diff("", NULL, now);
-    const char *found = file_field(schema, changed, may_name_ca ? cas : none);
-    if (!found && moved_field(changed))
-        found = file_field(schema, all, cas);
-    json_decref(all);
-    json_decref(changed);
+    json_t *old = before ? record_resolve(RECORD_CONNECTOR, before) : NULL;
+    json_t *now = record_resolve(RECORD_CONNECTOR, connector);
+    const bool is_settled =
+        before && !json_bool(before, FILES_GUARDED, false) && !binding_has_moved(old, now);
+    json_object_del(connector, FILES_GUARDED);
+    for (const char *const *name = binding_key_files; *name; name++) {
+        const json_t *file = json_object_get(json_object_get(now, "ssl"), *name);
+        if (json_string_length(file) &&
+            !(is_settled && json_equal(file, json_object_get(json_object_get(old, "ssl"), *name))))
+            json_put(connector, FILES_GUARDED, json_true());
+    }
     json_decref(now);
     json_decref(old);
-    return found;
 }

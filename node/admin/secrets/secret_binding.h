@@ -27,9 +27,15 @@ bool binding_check(const char *section, const struct schema *schema, const json_
                    const json_t *request, const json_t *after, struct text *why);
 
 /* Returns the path of the first field of `record` that names a file, a directory or a variable of the
- * machine, or NULL. A field that `before`, which may be NULL, has too is let through, unless it names a
- * credential and the address has changed. */
-const char *binding_file_find(const struct schema *schema, const json_t *record, const json_t *before,
-                              bool may_name_ca);
+ * machine, or NULL. */
+const char *binding_file_find(const struct schema *schema, const json_t *record);
+
+/* The keys of a section "ssl" whose file may hold the private key. Ends with NULL. */
+extern const char *const binding_key_files[];
+/* A stored connector with this field gets no key that a node uses for itself (decision 126). */
+#define FILES_GUARDED "files_guarded"
+/* Sets FILES_GUARDED if the connector names such files, unless `before`, which may be NULL, lacks the mark
+ * and has the same files and the same address. */
+void binding_files_mark(json_t *connector, const json_t *before);
 
 #endif

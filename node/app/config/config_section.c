@@ -181,7 +181,7 @@ static void member_paths_refuse(struct config_build *b, const char *section, con
 {
     const struct schema schema =
         setting_section_kind(section) == SECTION_BRIDGE ? bridge_schema() : source_schema();
-    const char *path = binding_file_find(&schema, value, NULL, false);
+    const char *path = binding_file_find(&schema, value);
     if (path)
         section_fail(b, config_arena_printf(b->report->arena, "%s.%s", section, path), NAMES_FILES);
 }

@@ -4,8 +4,10 @@ covey_module(NAME node_rules_admin SOURCES
   api_rule_editor.c
   api_rules.c
   command_rules.c
+  key_check.c
   metrics_rules.c
   module.c
+  own_keys.c
   records.c
   resource_calls.c
   resource_check.c

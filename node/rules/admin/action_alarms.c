@@ -13,6 +13,7 @@ enum {
     ALARM_ACTION_RENEWAL,
     ALARM_ACTION_DELETED,
     ALARM_SOURCE_DOWN,
+    ALARM_CONNECTOR_KEY,
     ALARM_CONNECTOR_UNSUPPORTED
 };
 const struct alarm_help action_alarms[] = {
@@ -53,6 +54,15 @@ const struct alarm_help action_alarms[] = {
             "Read the cause in `covey ctl rules sources`. Check the other broker, and the address and the "
             "credentials of the connector.",
         },
+    [ALARM_CONNECTOR_KEY] =
+        {
+            "Rules and bridges",
+            "connector_key/CONNECTOR",
+            LEVEL_WARNING,
+            "A connector from the API or an import names a key that this node uses for itself. The connector "
+            "does not get that key, and its messages wait on disk.",
+            "Give the connector a key of its own, or define it in the configuration file.",
+        },
     [ALARM_CONNECTOR_UNSUPPORTED] =
         {
             "Rules and bridges",
@@ -77,6 +87,18 @@ static void unsupported_check(struct alarms *a, const struct rule_registry *b, u
             continue;
         alarm_on(a, wall_ms, &action_alarms[ALARM_CONNECTOR_UNSUPPORTED], id,
                  "Its actions and sources do not run on this node: %s", error);
+    }
+}
+
+static void withheld_keys_check(struct alarms *a, const struct rule_registry *b, uint64_t wall_ms)
+{
+    const char *id;
+    json_t *field;
+    json_object_foreach ((json_t *)(uintptr_t)rule_registry_withheld_keys(b), id, field) {
+        if (option_bool(json_object_get(rule_registry_connectors(b), id), "enable", true))
+            alarm_on(a, wall_ms, &action_alarms[ALARM_CONNECTOR_KEY], id,
+                     "The connector does not get ssl.%s, because this node uses that key for itself",
+                     json_string_value(field));
     }
 }
 
@@ -112,6 +134,7 @@ void action_alarms_check(struct alarms *a, struct rule_registry *b, uint64_t wal
     json_t *record;
     unsupported_check(a, b, wall_ms);
     sources_check(a, b, wall_ms);
+    withheld_keys_check(a, b, wall_ms);
     orphans_check(a, rule_registry_action_manager(b), wall_ms);
     json_object_foreach ((json_t *)(uintptr_t)rule_registry_actions(b), id, record) {
         if (!action_manager_status_get(rule_registry_action_manager(b), id, &info) || !info.is_running)

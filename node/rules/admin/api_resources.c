@@ -5,6 +5,7 @@
 #include "node/admin/secret.h"
 #include "node/admin/secrets/redact.h"
 #include "node/admin/timeline/change_list.h"
+#include "node/outbound/pem_files.h"
 #include "node/rules/admin/records.h"
 #include "node/rules/admin/resources_i.h"
 #include "node/rules/admin/rule_registry.h"
@@ -72,8 +73,20 @@ static void show(struct api_call *c)
 
 /* ---- changes -------------------------------------------------------------------------------------- */
 
+/* EMQX's API takes PEM text in the fields that name files. */
+static void pem_texts_move(json_t *ssl)
+{
+    for (const struct pem_field *f = pem_fields; f < pem_fields + PEM_FIELDS; f++) {
+        if (!strstr(option_text(ssl, f->file, ""), "-----BEGIN "))
+            continue;
+        json_object_set(ssl, f->text, json_object_get(ssl, f->file));
+        json_object_del(ssl, f->file);
+    }
+}
+
 json_t *resource_from_body(const struct api_call *c, const json_t *before)
 {
+    pem_texts_move(json_object_get(c->body, "ssl"));
     json_t *given = unredact(c->body, before);
     json_t *record = record_normalize(record_kind_of(resource_kind(c)),
                                       json_str(before ? before : c->body, "type"), given);

@@ -7,6 +7,7 @@
 #include "node/admin/module.h"
 #include "node/admin/reload.h"
 #include "node/rules/admin/action_alarms.h"
+#include "node/rules/admin/key_check.h"
 #include "node/rules/admin/metrics_rules.h"
 #include "node/rules/admin/rule_health.h"
 #include "node/rules/admin/rule_registry.h"
@@ -44,9 +45,10 @@ static void rules_on_reload(struct admin_env *env)
 {
     const struct settings *set = node_settings(env->conf.node);
     if (env->reload->is_good)
-        rule_registry_config_set(
-            env->conf.rule_registry,
-            &(struct rule_registry_texts){set->rules, set->connectors, set->actions, set->sources});
+        rule_registry_config_set(env->conf.rule_registry,
+                                 &(struct rule_registry_texts){set->rules, set->connectors, set->actions,
+                                                               set->sources, env->conf.settings,
+                                                               env->conf.settings_n});
 }
 
 static void on_rates(evutil_socket_t fd, short what, void *registry)
@@ -54,6 +56,7 @@ static void on_rates(evutil_socket_t fd, short what, void *registry)
     (void)fd;
     (void)what;
     rule_registry_sample_rates(registry);
+    rule_registry_keys_recheck(registry);
 }
 
 static void on_accounts(void *ctx, const struct account_table *t)
@@ -61,7 +64,7 @@ static void on_accounts(void *ctx, const struct account_table *t)
     rule_registry_stored_set(ctx, t);
 }
 
-/* The state is the timer of the rates. */
+/* The state is the timer of the rates and of the key files. */
 static void *rules_start(struct admin_env *env)
 {
     static const struct timeval every = {RATE_INTERVAL_S, 0};
@@ -91,6 +94,7 @@ const struct admin_module rules_module = {
     .on_alarm = rules_on_alarm,
     .on_reload = rules_on_reload,
     .metrics_put = rules_metrics_put,
+    .serve = key_check_serve,
     .start = rules_start,
     .finish = rules_finish,
     .free = rules_free,

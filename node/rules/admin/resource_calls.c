@@ -87,7 +87,8 @@ void resource_probe(struct api_call *c)
     if (kind != ACCOUNT_CONNECTOR) {
         snprintf(id, sizeof id, "%.64s:%.60s", type, json_str(record, "connector"));
         json_decref(record);
-        record = json_deep_copy(json_object_get(resources_all(c, ACCOUNT_CONNECTOR), id));
+        record =
+            json_deep_copy(json_object_get(rule_registry_usable_connectors(c->env->conf.rule_registry), id));
     }
     struct probe_task *t = mem_zalloc(sizeof *t);
     *t = (struct probe_task){.call = c, .record = record_resolve(RECORD_CONNECTOR, record)};

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/secrets/redact.h"
 #include "node/admin/secrets/secret_binding.h"
+#include "node/rules/admin/key_check.h"
 #include "node/rules/admin/records.h"
 #include "node/rules/admin/resources_i.h"
 #include "node/rules/connectors/action_record.h"
@@ -50,12 +51,9 @@ static bool binding_validate(struct api_call *c, const json_t *record, const jso
 {
     const enum record_kind kind = record_kind_of(resource_kind(c));
     const struct schema schema = record_schema(kind, json_str(record, "type"));
-    const char *file = binding_file_find(&schema, record, before, true);
     const bool changes_connector = kind == RECORD_CONNECTOR && c->route->method == API_PUT;
     struct text why = {0};
-    if (file)
-        text_printf(&why, "%s: %s", file, NAMES_FILES);
-    else if (before && own_secrets_check(c, &schema, record, before, &why) && changes_connector)
+    if (before && own_secrets_check(c, &schema, record, before, &why) && changes_connector)
         action_secrets_check(c, &schema, record, before, &why);
     const bool is_good = !why.n;
     if (!is_good)
@@ -64,12 +62,14 @@ static bool binding_validate(struct api_call *c, const json_t *record, const jso
     return is_good;
 }
 
-bool resource_validate(struct api_call *c, const json_t *record, const json_t *before)
+bool resource_validate(struct api_call *c, json_t *record, const json_t *before)
 {
     struct schema_report report = {.refuses_from = SCHEMA_BAD_VALUE, .previous = before};
     enum record_kind kind = record_kind_of(resource_kind(c));
     char id[ACTION_ID_MAX + 1];
-    if (record_is_switched_off(record, before))
+    if (kind == RECORD_CONNECTOR)
+        binding_files_mark(record, before);
+    if (record_is_switched_off(record, before) && c->route->run != resource_probe)
         return true;
     record_validate(kind, NULL, record, resources_all(c, ACCOUNT_CONNECTOR), &report);
     for (size_t i = 0; kind == RECORD_ACTION && action_fallback_id(record, i, id); i++)
@@ -77,5 +77,6 @@ bool resource_validate(struct api_call *c, const json_t *record, const json_t *b
             schema_report_add(&report, SCHEMA_FATAL, "fallback_actions", "there is no %s", id);
     if (*report.refusal)
         api_fail(c, 400, "BAD_REQUEST", "%s", report.refusal);
-    return !*report.refusal && binding_validate(c, record, before);
+    return !*report.refusal && binding_validate(c, record, before) &&
+           (kind != RECORD_CONNECTOR || key_check_passes(c, record));
 }

@@ -3,6 +3,7 @@
 
 #include "node/admin/api_call.h"
 #include "node/admin/secrets/redact.h"
+#include "node/admin/secrets/secret_binding.h"
 #include "node/rules/admin/rule_registry.h"
 #include "node/rules/connectors/action_manager.h"
 #include "node/rules/connectors/source_manager.h"
@@ -58,7 +59,7 @@ json_t *resource_json(const struct api_call *c, enum account_kind kind, const ch
     const struct rule_registry *b = c->env->conf.rule_registry;
     json_t *o = redact(record, SECRETS_BY_NAME), *nodes = json_array();
     uint64_t created_ms = (uint64_t)json_int(record, "created_at", 0);
-    static const char *const inner[] = {"stamp", "node", "created_at", "modified_at"};
+    static const char *const inner[] = {"stamp", "node", "created_at", "modified_at", FILES_GUARDED};
     for (size_t i = 0; i < sizeof inner / sizeof inner[0]; i++)
         json_object_del(o, inner[i]);
     json_push(nodes, local_status(c, kind, id));

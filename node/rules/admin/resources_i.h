@@ -16,10 +16,10 @@ const json_t *resource_from_path(struct api_call *c);
 /* Returns the request body as a new, normalized record. Masked secrets are taken from `before`, which may be
  * NULL. */
 json_t *resource_from_body(const struct api_call *c, const json_t *before);
-/* Replies 400 and returns false if the record is invalid, names a file, or would take a secret to
- * another address (secret_binding.h). A bad value that `before` has too is let through;
- * `before` may be NULL. */
-bool resource_validate(struct api_call *c, const json_t *record, const json_t *before);
+/* Replies 400 and returns false if the record is invalid, or would take a secret to another address
+ * (secret_binding.h). A bad value that `before` has too is let through; `before` may be NULL. Marks a
+ * connector that names key files, and also returns false while key_check.h asks about them. */
+bool resource_validate(struct api_call *c, json_t *record, const json_t *before);
 /* Returns a copy of a record whose "enable" is the path's second parameter. Replies 400 and returns NULL if
  * that is neither true nor false. */
 json_t *record_switched(struct api_call *c, const json_t *before);

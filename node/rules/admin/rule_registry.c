@@ -3,6 +3,7 @@
 
 #include "node/admin/kit/alarms.h"
 #include "node/admin/kit/ask.h"
+#include "node/rules/admin/own_keys.h"
 #include "node/rules/admin/records.h"
 #include "node/rules/admin/rule_listeners.h"
 #include "node/core/node.h"
@@ -36,6 +37,7 @@ struct rule_registry {
     uint32_t n;
     json_t *index_of; /* {id: index in v} */
     struct rule_listeners listeners;
+    json_t *own_keys, *usable_connectors, *withheld_keys;
 };
 
 enum { KINDS = 4 };
@@ -231,6 +233,9 @@ static void sections_merge(struct rule_registry *b)
         records_log_problems(b->conf.log, kinds[k], before, p->all);
         json_decref(before);
     }
+    json_decref(b->usable_connectors);
+    json_object_clear(b->withheld_keys);
+    b->usable_connectors = own_keys_withhold(b->own_keys, rule_registry_connectors(b), b->withheld_keys);
 }
 
 static void rebuild(struct rule_registry *b)
@@ -239,10 +244,9 @@ static void rebuild(struct rule_registry *b)
     const char *id;
     uint32_t n = 0, same = 0;
     sections_merge(b);
-    bool is_changed = action_manager_update(b->action_manager, b->sections[ACCOUNT_CONNECTOR].all,
-                                            b->sections[ACCOUNT_ACTION].all);
-    source_manager_update(b->source_manager, b->sections[ACCOUNT_CONNECTOR].all,
-                          b->sections[ACCOUNT_SOURCE].all);
+    bool is_changed =
+        action_manager_update(b->action_manager, b->usable_connectors, b->sections[ACCOUNT_ACTION].all);
+    source_manager_update(b->source_manager, b->usable_connectors, b->sections[ACCOUNT_SOURCE].all);
     const struct section *rules = &b->sections[ACCOUNT_RULE];
     struct rule_entry *v = mem_zalloc(sizeof *v * (json_object_size(rules->all) + 1));
     json_object_foreach (rules->all, id, record) {
@@ -273,8 +277,19 @@ void rule_registry_stored_set(struct rule_registry *b, const struct account_tabl
     rebuild(b);
 }
 
+void rule_registry_keys_recheck(struct rule_registry *b)
+{
+    json_t *withheld = json_object();
+    json_decref(own_keys_withhold(b->own_keys, rule_registry_connectors(b), withheld));
+    if (!json_equal(withheld, b->withheld_keys))
+        rebuild(b);
+    json_decref(withheld);
+}
+
 static void config_take(struct rule_registry *b, const struct rule_registry_texts *texts)
 {
+    json_decref(b->own_keys);
+    b->own_keys = own_keys_list(texts->settings, texts->settings_n);
     for (unsigned k = 0; k < KINDS; k++) {
         json_t *all = records_parse(record_kind_of(kinds[k]), text_of(texts, kinds[k]));
         json_decref(b->sections[kinds[k]].config);
@@ -327,6 +342,21 @@ const json_t *rule_registry_actions(const struct rule_registry *b)
 const json_t *rule_registry_sources(const struct rule_registry *b)
 {
     return b->sections[ACCOUNT_SOURCE].all;
+}
+
+const json_t *rule_registry_own_keys(const struct rule_registry *b)
+{
+    return b->own_keys;
+}
+
+const json_t *rule_registry_usable_connectors(const struct rule_registry *b)
+{
+    return b->usable_connectors;
+}
+
+const json_t *rule_registry_withheld_keys(const struct rule_registry *b)
+{
+    return b->withheld_keys;
 }
 
 bool rule_registry_is_from_config(const struct rule_registry *b, enum account_kind kind, const char *id)
@@ -398,6 +428,7 @@ struct rule_registry *rule_registry_new(const struct rule_registry_conf *conf)
         b->sections[kinds[k]].stored = stored_read(conf->store, kinds[k]);
     config_take(b, &conf->texts);
     b->index_of = json_object();
+    b->withheld_keys = json_object();
     rebuild(b);
     return b;
 }
@@ -437,6 +468,9 @@ void rule_registry_free(struct rule_registry *b)
     rule_listeners_fini(&b->listeners);
     action_manager_free(b->action_manager);
     source_manager_free(b->source_manager);
+    json_decref(b->own_keys);
+    json_decref(b->usable_connectors);
+    json_decref(b->withheld_keys);
     json_decref(b->index_of);
     free(b->v);
     free(b);

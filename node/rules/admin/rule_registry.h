@@ -15,6 +15,7 @@
 
 enum { RULES_MAX = 10000 }; /* the API and `covey ctl` make no rule beyond this number */
 
+struct admin_setting;
 struct io;
 struct schema_report;
 struct node;
@@ -26,10 +27,12 @@ struct writer;
 
 /* The four sections of the configuration file, as JSON texts. An empty text is an empty section. */
 struct rule_registry_texts {
-    const char *rules;      /* {"ID": {"sql": ..}} */
-    const char *connectors; /* {"http": {"NAME": {"url": ..}}} */
-    const char *actions;    /* {"http": {"NAME": {"connector": ..}}} */
-    const char *sources;    /* {"mqtt": {"NAME": {"connector": ..}}} */
+    const char *rules;                    /* {"ID": {"sql": ..}} */
+    const char *connectors;               /* {"http": {"NAME": {"url": ..}}} */
+    const char *actions;                  /* {"http": {"NAME": {"connector": ..}}} */
+    const char *sources;                  /* {"mqtt": {"NAME": {"connector": ..}}} */
+    const struct admin_setting *settings; /* all that are in force, for own_keys.h; not kept */
+    size_t settings_n;
 };
 
 struct rule_registry_conf {
@@ -92,6 +95,13 @@ void rule_registry_counters_reset(struct rule_registry *b, const struct rule_ent
 const json_t *rule_registry_connectors(const struct rule_registry *b);
 const json_t *rule_registry_actions(const struct rule_registry *b);
 const json_t *rule_registry_sources(const struct rule_registry *b);
+/* Return the list of own_keys.h, the connectors as they run, and {id: field} of those that lack their key for
+ * that reason. Borrowed until the next change. */
+const json_t *rule_registry_own_keys(const struct rule_registry *b);
+const json_t *rule_registry_usable_connectors(const struct rule_registry *b);
+const json_t *rule_registry_withheld_keys(const struct rule_registry *b);
+/* Follows key files that have changed. Call every few seconds. */
+void rule_registry_keys_recheck(struct rule_registry *b);
 /* Returns true if the configuration file defines the record. */
 bool rule_registry_is_from_config(const struct rule_registry *b, enum account_kind kind, const char *id);
 struct action_manager *rule_registry_action_manager(const struct rule_registry *b);

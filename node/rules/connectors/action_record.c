@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/rules/connectors/action_record.h"
 
+#include "node/outbound/client_tls.h"
+
 #include <stdio.h>
 
 static bool type_resolve(const json_t *record, const struct connector_type **type,
@@ -18,7 +20,8 @@ bool connector_validate(const json_t *connector, struct schema_report *report)
     if (!record_check_runnable(RECORD_CONNECTOR, connector, report))
         return false;
     json_t *resolved = record_resolve(RECORD_CONNECTOR, connector);
-    bool is_ok = type_resolve(connector, &type, error) && type->validate(resolved, error);
+    bool is_ok = type_resolve(connector, &type, error) && type->validate(resolved, error) &&
+                 client_tls_validate(resolved, error);
     json_decref(resolved);
     return is_ok || schema_report_fatal(report, error);
 }

@@ -2,6 +2,7 @@
 #include "node/outbound/address.h"
 #include "node/rules/connectors/batch.h"
 #include "node/outbound/library.h"
+#include "node/outbound/pem_files.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
@@ -260,7 +261,6 @@ static rd_kafka_conf_t *conf_make(struct kafka *k)
          strcmp(option_text(p, "partition_strategy", ""), "key_dispatch") == 0 ? "murmur2_random" : "random"},
     };
     settings_put(conf, settings, sizeof settings / sizeof settings[0]);
-    security_set(conf, c);
     lib.rd_kafka_conf_set_opaque(conf, k);
     lib.rd_kafka_conf_set_dr_msg_cb(conf, on_delivered);
     lib.rd_kafka_conf_set_error_cb(conf, on_error);
@@ -277,7 +277,12 @@ static bool ensure_producer(struct kafka *k)
     if (!library_load(&library, k->error))
         return false;
     rd_kafka_conf_t *conf = conf_make(k);
-    k->producer = lib.rd_kafka_new(RD_KAFKA_PRODUCER, conf, k->error, sizeof k->error);
+    struct pem_files files;
+    if (pem_files_init(&files, &k->conf, k->error)) {
+        security_set(conf, files.record);
+        k->producer = lib.rd_kafka_new(RD_KAFKA_PRODUCER, conf, k->error, sizeof k->error);
+    }
+    pem_files_fini(&files);
     if (!k->producer)
         lib.rd_kafka_conf_destroy(conf);
     return k->producer != NULL;

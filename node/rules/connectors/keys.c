@@ -54,6 +54,7 @@ static const struct schema_key connector_keys[] = {
     KEY("request_timeout", DURATION, "how long the server may take to answer; a bare number counts milliseconds",
         TIMEOUT),
     SSL_KEYS("whether TLS is used; for HTTP the URL decides"),
+    SSL_TEXT_KEYS,
     {0},
 };
 

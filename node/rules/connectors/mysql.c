@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/outbound/mysql_client.h"
+#include "node/outbound/pem_files.h"
 #include "node/rules/connectors/statement.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -109,7 +110,9 @@ static bool bytes_max_query(struct mysql *m)
 
 static bool connect_to(struct mysql *m, char error[CONNECTOR_ERROR_MAX])
 {
-    m->conn = mysql_client_connect(&m->conf, error);
+    struct pem_files files;
+    m->conn = pem_files_init(&files, &m->conf, error) ? mysql_client_connect(&files.conf, error) : NULL;
+    pem_files_fini(&files);
     return m->conn && ((query(m, "SET autocommit = 0") && bytes_max_query(m)) ||
                        option_fail(error, "%.150s", lib.mysql_error(m->conn)));
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/outbound/pem_files.h"
 #include "node/outbound/pgsql_client.h"
 #include "node/rules/connectors/statement.h"
 #include "proto/base/clock.h"
@@ -74,7 +75,10 @@ static bool ensure_connected(struct pgsql *p, char error[CONNECTOR_ERROR_MAX])
     if (p->conn && lib.PQstatus(p->conn) == CONNECTION_OK)
         return true;
     disconnect(p);
-    p->conn = library_load(&library, error) ? pgsql_client_connect(&p->conf, PGSQL_WRITE, error) : NULL;
+    struct pem_files files;
+    if (pem_files_init(&files, &p->conf, error) && library_load(&library, error))
+        p->conn = pgsql_client_connect(&files.conf, PGSQL_WRITE, error);
+    pem_files_fini(&files);
     return p->conn != NULL;
 }
 

@@ -19,12 +19,18 @@ export interface Kind {
 
 const hasTls = (at: (path: string) => unknown) => at("ssl.enable") === true || String(at("url") ?? "").startsWith("https:");
 const isChecked = (at: (path: string) => unknown) => hasTls(at) && at("ssl.verify") !== "verify_none";
-// The API accepts no new client certificate, so the form shows only one that a connector has already.
-const storedFile = (path: string): Field => ({ path, when: (at) => at(path) !== undefined });
+export const CERTIFICATE = "-----BEGIN CERTIFICATE-----";
+export const PRIVATE_KEY = "-----BEGIN PRIVATE KEY-----";
+// A certificate or key is a file on the nodes or a text. The form offers both until one is filled.
+const fileOrText = (path: string, file: string, text: string, when: typeof hasTls): Field[] => [
+  { path: `${path}file`, hint: file, when: (at) => when(at) && (!at(path) || Boolean(at(`${path}file`))) },
+  { path, as: "pem", hint: text, when: (at) => when(at) && !at(`${path}file`) },
+];
 const files: Field[] = [
   { path: "ssl.verify", options: ["verify_peer", "verify_none"], when: hasTls },
-  { path: "ssl.cacertfile", hint: "/etc/covey/ca.pem", when: isChecked },
-  ...["ssl.certfile", "ssl.keyfile"].map(storedFile),
+  ...fileOrText("ssl.cacert", "/etc/covey/ca.pem", CERTIFICATE, isChecked),
+  ...fileOrText("ssl.cert", "/etc/covey/client.pem", CERTIFICATE, hasTls),
+  ...fileOrText("ssl.key", "/etc/covey/client.key", PRIVATE_KEY, hasTls),
 ];
 const tls: Field[] = [{ path: "ssl.enable", as: "flag" }, ...files];
 const login: Field[] = [{ path: "username" }, { path: "password", as: "password" }];

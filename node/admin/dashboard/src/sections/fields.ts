@@ -2,16 +2,13 @@
 // The forms of listeners, bridges, login methods and user sources. A field's path is its key below the section.
 import type { ConfigKey } from "../api/types";
 import { entriesOf, flatEntries } from "../lib/keyValues";
-import { shownOf, valueAt, valuePut, type Field, type Values } from "../rules/kinds";
+import { CERTIFICATE, PRIVATE_KEY, shownOf, valueAt, valuePut, type Field, type Values } from "../rules/kinds";
 
 type At = (path: string) => unknown;
 export interface Form {
   fields: Field[];
   more: Field[]; // shown on demand
 }
-
-const CERTIFICATE = "-----BEGIN CERTIFICATE-----";
-const PRIVATE_KEY = "-----BEGIN PRIVATE KEY-----";
 
 export const LISTENER_PORTS: Record<string, number> = { ssl: 8883, tcp: 1883, wss: 8084, ws: 8083 };
 
