@@ -76,6 +76,9 @@ struct admin_http {
     struct io_tls_conf tls; /* of ADMIN_HTTPS */
 };
 
+/* Which checks of /readyz fail while the node alone cannot reach a user source. */
+enum source_readiness { SOURCES_FAIL_CHECKS_WITH_HOST, SOURCES_FAIL_ALL_CHECKS, SOURCES_FAIL_NO_CHECK };
+
 struct admin_conf {
     struct io *io; /* running; it and the others outlive the admin */
     struct node *node;
@@ -140,6 +143,7 @@ struct admin_conf {
     struct sso_conf sso;
     bool health_needs_redundancy;
     uint32_t login_methods; /* of the enabled listeners: a bit for each enum vet_step, and LOGIN_ANONYMOUS */
+    enum source_readiness source_readiness;
     user_export_read_fn *read_user_export;
     struct log_sink *log;
 };

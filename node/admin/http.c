@@ -155,6 +155,7 @@ static void on_request(struct evhttp_request *req, void *arg)
                     "This machine has no such name, see dashboard.listeners.http.allowed_hosts.");
         return;
     }
+    a.request_has_host = evhttp_request_get_host(req) != NULL;
     route->run(h->env, query ? query : "", &a);
     http_reply_text(req, a.status, a.format == HTTP_JSON ? "application/json" : "text/plain; charset=utf-8",
                     a.body.p, a.body.n);

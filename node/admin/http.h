@@ -22,6 +22,7 @@ struct http_answer {
     int status;
     enum http_format format;
     struct text body;
+    bool request_has_host; /* set before the route runs */
 };
 /* What answers a path. query is what stands behind the "?", not decoded; "": nothing. */
 struct http_route {

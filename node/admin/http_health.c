@@ -17,17 +17,29 @@ static void livez(struct admin_env *env, const char *query, struct http_answer *
 
 /* ---- readiness ------------------------------------------------------------------------------------ */
 
-/* With `http-check disable-on-404`, HAProxy sends a server no new clients, and leaves it the connected ones.
+/* Returns the status of a node that serves its clients, but cannot reach a user source. With `http-check
+ * disable-on-404`, HAProxy sends such a node no new clients, and leaves it the connected ones. Its plain
+ * check, which has no Host header, would end their connections at a 503 (`on-marked-down shutdown-sessions`).
  */
+static int status_without_logins(const struct admin_env *env, const char *query, bool has_host)
+{
+    const enum source_readiness fails = env->conf.source_readiness;
+    if (http_query_is(query, "user_sources", "404"))
+        return 404;
+    return fails == SOURCES_FAIL_ALL_CHECKS || (fails == SOURCES_FAIL_CHECKS_WITH_HOST && has_host) ? 503
+                                                                                                    : 200;
+}
+
 static void readyz(struct admin_env *env, const char *query, struct http_answer *out)
 {
     const bool excludes_sessions = http_query_is(query, "exclude", "sessions");
-    const int status_of_logins = http_query_is(query, "user_sources", "404") ? 404 : 503;
+    const int status_of_logins = status_without_logins(env, query, out->request_has_host);
     struct health h;
     env->probed_ms = mono_ms();
     health_judge(env, &h);
     for (const struct health_finding *f = h.findings; f < h.findings + h.n; f++) {
-        if (!f->not_ready || (f->is_of_sessions && excludes_sessions))
+        if (!f->not_ready || (f->is_of_sessions && excludes_sessions) ||
+            (f->is_of_logins && status_of_logins == 200))
             continue;
         text_add(&out->body, out->status == 200 ? "not ready: " : "; ");
         text_shown(&out->body, bytes_str(*f->not_ready ? f->not_ready : f->message));

@@ -19,6 +19,7 @@ void admin_conf_follow(struct admin_conf *conf, const struct admin_reload *r)
     conf->sso = r->sso;
     conf->health_needs_redundancy = r->health_needs_redundancy;
     conf->login_methods = r->login_methods;
+    conf->source_readiness = r->source_readiness;
 }
 
 const struct admin_reload *admin_reload(struct admin_env *env)

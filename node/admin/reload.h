@@ -32,6 +32,7 @@ struct admin_reload {
     struct sso_conf sso;
     bool health_needs_redundancy;
     uint32_t login_methods;
+    enum source_readiness source_readiness;
 };
 
 /* Copies the settings that a reload can change. */

@@ -61,6 +61,10 @@ static void settings_show(struct reload *r)
     r->result.sso = sso_conf_of(r->now->conf);
     r->result.health_needs_redundancy = r->now->conf->cluster.health_needs_redundancy;
     r->result.login_methods = login_methods_of(r->now->conf);
+    const enum config_auto needs_sources = r->now->conf->cluster.ready_needs_sources;
+    r->result.source_readiness = needs_sources == CONFIG_AUTO  ? SOURCES_FAIL_CHECKS_WITH_HOST
+                                 : needs_sources == CONFIG_YES ? SOURCES_FAIL_ALL_CHECKS
+                                                               : SOURCES_FAIL_NO_CHECK;
     r->scrub.rate = r->now->conf->storage.scrub_rate;
     r->scrub.interval_ms = r->now->conf->storage.scrub_interval_ms;
 }

@@ -167,7 +167,7 @@ API_SHAPE(user_source_shape, "user_source", API_HAS("node", STRING, "The node th
                        "failing: it does not answer, or a query has failed and has not worked since"),
           API_MAY("reachable", BOOL, "Whether it has answered the node's last attempt"),
           API_MAY("silent_ms", INT, "The time since its last answer, if there was one"),
-          API_MAY("node_ready", BOOL, "Whether the node's /readyz answers 200"),
+          API_MAY("node_ready", BOOL, "Whether the node's /readyz answers 200 to every check"),
           API_MAY("error", STRING, "Why it is failing"),
           API_MAY("renewal_error", STRING, "Why new connections fail, while the node keeps its old ones"),
           API_MAY("unusable_row", STRING, "A row that Covey cannot use, and why"));

@@ -26,7 +26,7 @@ void health_judge(struct admin_env *env, struct health *out);
 /* Adds a finding with this message. */
 void health_add(struct health *h, struct health_finding f, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Returns true if /readyz would answer 200. */
+/* Returns true if /readyz would answer 200 to every check. */
 bool health_is_ready(struct admin_env *env);
 
 /* Returns the node's row of GET /health. It has each finding, and each other active alarm as of its last

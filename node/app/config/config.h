@@ -301,6 +301,7 @@ struct config_cluster {
     uint64_t takeover_delay_ms;
     bool health_needs_redundancy;
     uint64_t drain_delay_ms;
+    enum config_auto ready_needs_sources;
     uint64_t drain_rate; /* clients a second */
     uint64_t expect;     /* 0: auto */
     const char *zone;

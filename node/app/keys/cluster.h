@@ -152,6 +152,9 @@
     KEY("cluster.drain_delay", DURATION, 0, cluster.drain_delay_ms, "10s", 0, MS_H, NULL,                    \
         "how long a node that is drained answers /readyz with 503 before it moves its clients; it does not wait if nobody has asked /readyz for a minute", \
         "Keep it above the time that your load balancer takes to notice.", "30s"),                           \
+    KEY("cluster.ready_needs_user_sources", ENUM, RELOAD, cluster.ready_needs_sources, "auto", 0, 0, autos,  \
+        "whether /readyz answers 503 on a node that alone cannot reach a user source; auto: not to a check without a Host header, such as HAProxy's", \
+        "Set it to false if your load balancer disconnects the clients of a node that is not ready.", "false"), \
     KEY("cluster.drain_rate", RATE, 0, cluster.drain_rate, "100/s", 1, 1000000, NULL,                        \
         "clients that covey ctl cluster drain moves away in a second",                                       \
         "Raise it to be done sooner: N clients take N / this seconds.", "1000/s")
