@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A secret goes only to the address for which it was given, and a record from the API names no file."""
+"""A secret goes only to the address for which it was given, and a record from the API names no key of the node."""
 import json
 import os
 import pathlib
@@ -131,7 +131,7 @@ class Connectors(BindingCase):
         self.says(api.put("/connectors/http:c", {"url": right_url}), "The action http:a has a secret")
         self.assertEqual(api.put("/connectors/http:c", {"pool_size": 3}).status, 200)
 
-    def test_the_api_names_no_file_but_a_ca(self) -> None:
+    def test_the_api_names_no_key_of_a_connector_in_the_file(self) -> None:
         files = {"certfile": f"{certs()}/alice.pem", "keyfile": f"{certs()}/alice.key", "cacertfile": f"{certs()}/ca.pem"}
         api = self.api_node({"rule_engine.connectors": {"mqtt": {"filed": {"server": HERE, "ssl": {"enable": True, **files}}}}}).api
         for name in ("certfile", "keyfile"):
@@ -186,4 +186,4 @@ class Released(BindingCase):
         self.says(self.set(node, "authentication.http", {"url": f"http://{ELSEWHERE}/"}), OWN)
         shown = node.api.get("/connectors/mqtt:old").data
         self.assertEqual(node.api.put("/connectors/mqtt:old", {**shown, "keepalive": "30s"}).data["ssl"], shown["ssl"])
-        self.says(node.api.put("/connectors/mqtt:old", {"server": ELSEWHERE}), FILES)
+        self.assertEqual(node.api.put("/connectors/mqtt:old", {"server": ELSEWHERE}).data["ssl"], shown["ssl"])

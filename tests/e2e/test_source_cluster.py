@@ -13,16 +13,17 @@ from servers import TcpProxy, found
 from user_sources import DENIED, UNAVAILABLE, Postgres, SourceCase
 
 GUIDE = pathlib.Path(__file__).parents[2] / "docs/guide/proxies.md"
+RELEASE_0_3 = "a666f9dc"
 
 
 class SourcesOfThreeNodes(SourceCase, ApiClusterCase):
     kind = Postgres
 
-    def haproxy(self, nodes: Any, http_ports: list[int]) -> tuple[Any, str]:
-        """With the health check of the guide. Returns something to connect to as to a node, and the socket with the statistics."""
+    def haproxy(self, nodes: Any, http_ports: list[int], guide: str) -> tuple[Any, str]:
+        """With the health check of a guide. Returns something to connect to as to a node, and the socket with the statistics."""
         port, folder = Port(), scratch()
         self.addCleanup(port.free)
-        lines = GUIDE.read_text(encoding="utf-8").split("```haproxy\n")[1].split("```")[0].splitlines()
+        lines = guide.split("```haproxy\n")[1].split("```")[0].splitlines()
         self.assertIn("on-marked-down shutdown-sessions", lines[-1])
         lines = [line.replace(":1883", f"127.0.0.1:{port.number}") for line in lines if not line.startswith("    server ")]
         lines += [f"    server n{i} 127.0.0.1:{node.port} check port {http} inter 300ms on-marked-down shutdown-sessions"
@@ -53,7 +54,7 @@ class SourcesOfThreeNodes(SourceCase, ApiClusterCase):
         def statuses() -> list[int]:
             return [Api(port).raw("GET", "/readyz").status for port in ports]
         until(lambda: statuses() == [200] * 3, 60, nodes.log)
-        front, stats = self.haproxy(nodes, ports)
+        front, stats = self.haproxy(nodes, ports, GUIDE.read_text(encoding="utf-8"))
         clients = [self.login(front, "anna") for _ in range(3)]
         proxies[2].cut()
         until(lambda: statuses() == [200, 200, 503], 40, nodes.log)
@@ -76,6 +77,35 @@ class SourcesOfThreeNodes(SourceCase, ApiClusterCase):
             proxy.target = self.store.tls_port
         settles(lambda: nodes[0].ask("auth", "sources").count("db ok") == 3)
         self.assertTrue(all(self.may(client, "t") for client in clients))
+
+    def test_the_check_of_the_manual_of_0_3_0_drops_no_client(self) -> None:
+        self.store.add("olga")
+        self.store.allow("olga", "t")
+        proxy, port = TcpProxy(self, self.store.tls_port), self.http_port()
+        source = {**self.store.record, "request_timeout": "30s"}
+        nodes = self.cluster(2, {"user_sources": {"db": source}}, each={1: {
+            "dashboard.listeners.http.enable": True, "dashboard.listeners.http.bind": f"127.0.0.1:{port}",
+            "user_sources": {"db": {**source, "server": proxy.address}}}})
+        until(lambda: Api(port).raw("GET", "/readyz").status == 200, 60, nodes.log)
+        checks = TcpProxy(self, port)
+        guide = subprocess.run(["git", "-C", GUIDE.parent, "show", f"{RELEASE_0_3}:docs/guide/proxies.md"], capture_output=True, text=True, check=False).stdout
+        if not guide:
+            self.skipTest(f"no commit {RELEASE_0_3} in this tree")
+        front, stats = self.haproxy([nodes[1]], [checks.port], guide)
+        client = self.login(front, "olga")
+        proxy.cut()
+        self.assertEqual(self.code(front, "olga"), UNAVAILABLE)
+        judges_sources = "0.3.0" not in nodes[1].cli("version").stdout
+        until(lambda: not judges_sources or Api(port).raw("GET", "/readyz").status == 503, 40, nodes.log)
+        before = checks.accepted
+        until(lambda: checks.accepted > before + 4, 40, "more checks than HAProxy needs for its verdict")
+        self.assertEqual(self.states(stats), ["UP"])
+        self.assertTrue(self.may(client, "t"))
+        if judges_sources:
+            nodes[1].ask("config", "set", "cluster.ready_needs_user_sources", "false")
+            until(lambda: [Api(port).raw("GET", path).status for path in ("/readyz", "/readyz?user_sources=404")] == [200, 404], 20, nodes.log)
+            nodes[1].ask("config", "set", "cluster.ready_needs_user_sources", "true")
+            until(lambda: self.states(stats) == ["DOWN"], 30, nodes.log)
 
     def test_changes_reach_the_clients_of_a_node_that_is_cut_off(self) -> None:
         names = ["stays", "loses", "deleted"]
