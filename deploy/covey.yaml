@@ -1769,6 +1769,13 @@ cluster:
   # Example: 30s
   #drain_delay: 10s
 
+  # Whether /readyz answers 503 on a node that alone cannot reach a user source; auto: not to a
+  # check without a Host header, such as HAProxy's. Set it to false if your load balancer
+  # disconnects the clients of a node that is not ready.
+  # Value: one of false, true, auto (reload)
+  # Example: false
+  #ready_needs_user_sources: auto
+
   # Clients that covey ctl cluster drain moves away in a second. Raise it to be done sooner: N
   # clients take N / this seconds.
   # Value: a rate from 1/s to 1000000/s

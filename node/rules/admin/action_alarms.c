@@ -59,7 +59,7 @@ const struct alarm_help action_alarms[] = {
             "Rules and bridges",
             "connector_key/CONNECTOR",
             LEVEL_WARNING,
-            "A connector from the API or an import names a key that this node uses for itself. The connector "
+            "A connector from the API names a key that this node uses for itself. The connector "
             "does not get that key, and its messages wait on disk.",
             "Give the connector a key of its own, or define it in the configuration file.",
         },
