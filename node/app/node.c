@@ -19,7 +19,6 @@
 #include "node/app/plugins.h"
 #include "node/app/reload.h"
 #include "node/app/salvage/node_salvage.h"
-#include "node/app/setting_info.h"
 #include "node/bridge/bridge_manager.h"
 #include "node/core/clock/own_time.h"
 #include "node/core/roam/roster.h"
@@ -153,21 +152,6 @@ static const struct history_ops *history_thread_make(struct parts *p)
     return history_thread_ops(p->history_thread);
 }
 
-static void rules_load(struct parts *p)
-{
-    const struct config *conf = p->conf;
-    struct config_arena *arena = config_arena_new();
-    size_t n;
-    const struct admin_setting *settings = settings_in_force(conf, conf, arena, &n);
-    p->rule_registry = rule_registry_new(&(struct rule_registry_conf){
-        .node = p->node,
-        .store = p->store,
-        .log = p->log,
-        .texts = {conf->rules, conf->connectors, conf->actions, conf->sources, settings, n},
-        .allows_link_local = conf->rules_link_local});
-    config_arena_free(arena);
-}
-
 static enum err core_start(struct parts *p)
 {
     acl_made_incomplete_set(p->acl_file, p->conf->cluster.enable);
@@ -227,7 +211,7 @@ static enum err core_start(struct parts *p)
     else
         traces_resume(p->traces, p->node);
     if (e == OK)
-        rules_load(p);
+        parts_rules_load(p);
     if (e == OK)
         boot_workers_store(&p->boot, nc.shards, p->store, p->log);
     return e;

@@ -60,6 +60,7 @@ char *parts_membership_set(void *parts, const struct json_t *values, struct byte
 /* In parts_admin.c: the parts that serve operators and other brokers, which start last. */
 MUST_USE enum err parts_bridges_start(struct parts *p);
 MUST_USE enum err parts_admin_start(struct parts *p);
+void parts_rules_load(struct parts *p); /* before the workers start */
 /* Whether the node has stored other members of a cluster. */
 bool parts_have_members(const struct parts *p);
 

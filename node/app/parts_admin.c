@@ -12,6 +12,7 @@
 #include "node/app/machine/memory_limit.h"
 #include "node/app/notify.h"
 #include "node/app/reload.h"
+#include "node/app/setting_info.h"
 #include "node/app/setting_losses.h"
 #include "node/app/setting_trial.h"
 #include "node/bridge/bridge_manager.h"
@@ -19,6 +20,21 @@
 #include "node/replication/io/replication.h"
 
 #include <string.h>
+
+void parts_rules_load(struct parts *p)
+{
+    const struct config *conf = p->conf;
+    struct config_arena *arena = config_arena_new();
+    size_t n;
+    const struct admin_setting *settings = settings_in_force(conf, conf, arena, &n);
+    p->rule_registry = rule_registry_new(&(struct rule_registry_conf){
+        .node = p->node,
+        .store = p->store,
+        .log = p->log,
+        .texts = {conf->rules, conf->connectors, conf->actions, conf->sources, settings, n},
+        .allows_link_local = conf->rules_link_local});
+    config_arena_free(arena);
+}
 
 bool parts_have_members(const struct parts *p)
 {

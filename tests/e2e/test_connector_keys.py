@@ -8,7 +8,7 @@ import subprocess
 from typing import Any
 
 from api import PASSWORD, Api, ApiClusterCase, set_password
-from harness import certs, program, released, scratch, until
+from harness import RELEASE_0_3_0, certs, program, released, scratch, until
 from servers import Database, MariaDb
 from test_rules import Receiver
 
@@ -87,9 +87,10 @@ class ConnectorKeys(ApiClusterCase):
             self.assertEqual(node.cli("ctl", verb, str(export)).returncode, 0)
         self.connected(node).publish("t", b"1", qos=1)
         until(lambda: node.ask("rules", "actions").count("success=1") == 3, WAIT, lambda: node.ask("rules", "actions"))
-        events = str(node.api.get("/events").data)
+        api = node.open.logged_in("admin", PASSWORD)       # an import ends all logins
+        events = str(api.get("/events").data)
         self.assertIn("ssl.key", events)
-        for text in (str(node.api.get("/connectors").data), events, node.log(), export.read_text(encoding="latin-1")):
+        for text in (str(api.get("/connectors").data), events, node.log(), export.read_text(encoding="latin-1")):
             self.assertNotIn(texts["key"].splitlines()[1], text)
 
     def test_the_keys_of_the_node(self) -> None:
@@ -108,7 +109,7 @@ class ConnectorKeys(ApiClusterCase):
     def test_a_stored_connector_keeps_the_key_of_the_node_at_its_address(self) -> None:
         node, web = self.api_node(start=False, change=False), self.receiver()
         node.configure({**node.settings, **uses_key_of("alice")})
-        node.program = released("a666f9dc")
+        node.program = released(RELEASE_0_3_0)
         set_password(node.start())
         self.add(node.open.logged_in("admin", PASSWORD), "http", {"url": f"https://localhost:{web.port}", "ssl": files_of("alice")}, {})
         node.stop()
