@@ -21,6 +21,8 @@ static const struct former_default {
     {"0.2.0", "0.2.0", "mqtt.keep_named_backlogs", "false", true},
     {"0.2.0", "0.2.0", "mqtt.disconnect_stuck_workers", "false", true},
     {"0.3.0", "0.3.0", "mqtt.disconnect_stuck_workers", "true", false},
+    {"0.1.0", "0.3.0", "cluster.ready_needs_user_sources", "false", false},
+    {"0.4.0", "0.4.0", "cluster.ready_needs_user_sources", "true", false},
     {"0.1.0", "0.3.0", "mqtt.ignored_worker_disconnects", "0", false},
     {"0.1.0", "0.3.0", "mqtt.publish_banned_wills", "true", false},
     {"0.1.0", "0.3.0", "authentication.disconnect_on_password_change", "false", false},

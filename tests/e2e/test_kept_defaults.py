@@ -116,6 +116,7 @@ class TestDirectories(Upgraded, ClusterCase):
             node.stop()
             os.remove(os.path.join(node.data, "timeline"))
             self.assertEqual(setting(restart(node), WILLS), expected)
+            self.assertEqual(setting(node, "cluster.ready_needs_user_sources"), ("false" if commit == RELEASE_0_3_0 else "true") + KEPT)
 
     def test_the_operators_choices_outlast_a_restore_and_a_downgrade(self) -> None:
         node = self.of_release(RELEASE_0_4_0)

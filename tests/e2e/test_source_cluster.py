@@ -8,12 +8,11 @@ from collections.abc import Callable
 from typing import Any
 
 from api import Api, ApiClusterCase
-from harness import Node, Port, Raw, accepts, die_with_parent, scratch, until
+from harness import RELEASE_0_3_0, Node, Port, Raw, accepts, die_with_parent, scratch, until
 from servers import TcpProxy, found
 from user_sources import DENIED, UNAVAILABLE, Postgres, SourceCase
 
 GUIDE = pathlib.Path(__file__).parents[2] / "docs/guide/proxies.md"
-RELEASE_0_3 = "a666f9dc"
 
 
 class SourcesOfThreeNodes(SourceCase, ApiClusterCase):
@@ -88,9 +87,10 @@ class SourcesOfThreeNodes(SourceCase, ApiClusterCase):
             "user_sources": {"db": {**source, "server": proxy.address}}}})
         until(lambda: Api(port).raw("GET", "/readyz").status == 200, 60, nodes.log)
         checks = TcpProxy(self, port)
-        guide = subprocess.run(["git", "-C", GUIDE.parent, "show", f"{RELEASE_0_3}:docs/guide/proxies.md"], capture_output=True, text=True, check=False).stdout
+        guide = subprocess.run(["git", "-C", GUIDE.parent, "show", f"{RELEASE_0_3_0}:docs/guide/proxies.md"],
+                               capture_output=True, text=True, check=False).stdout
         if not guide:
-            self.skipTest(f"no commit {RELEASE_0_3} in this tree")
+            self.skipTest(f"no commit {RELEASE_0_3_0} in this tree")
         front, stats = self.haproxy([nodes[1]], [checks.port], guide)
         client = self.login(front, "olga")
         proxy.cut()
