@@ -6,6 +6,7 @@ import shutil
 import ssl
 import subprocess
 from typing import Any
+from unittest import mock
 
 from api import PASSWORD, Api, ApiClusterCase, set_password
 from harness import RELEASE_0_3_0, certs, program, released, scratch, until
@@ -111,7 +112,8 @@ class ConnectorKeys(ApiClusterCase):
         node.configure({**node.settings, **uses_key_of("alice")})
         node.program = released(RELEASE_0_3_0)
         set_password(node.start())
-        self.add(node.open.logged_in("admin", PASSWORD), "http", {"url": f"https://localhost:{web.port}", "ssl": files_of("alice")}, {})
+        with mock.patch.object(Api, "docs", None):      # that release has its own description of the API
+            self.add(node.open.logged_in("admin", PASSWORD), "http", {"url": f"https://localhost:{web.port}", "ssl": files_of("alice")}, {})
         node.stop()
         node.program = program()
         api = node.start().open.logged_in("admin", PASSWORD)
