@@ -1757,10 +1757,11 @@ cluster:
   # Example: 10m
   #takeover_delay: 1m
 
-  # Covey ctl health fails for the alarms single_listener, zone_quorum and zone_missing; false: it
-  # shows them as notices. Switch it off if your cluster is meant to depend on one node or zone.
+  # Covey ctl health fails for the alarms single_listener, zone_quorum, zone_missing and
+  # store_set_aside; false: it shows them as notices. Switch it off if your cluster is meant to
+  # depend on one node or zone.
   # Value: true or false (reload)
-  #health_needs_redundancy: true
+  #strict_health: true
 
   # How long a node that is drained answers /readyz with 503 before it moves its clients; it does
   # not wait if nobody has asked /readyz for a minute. Keep it above the time that your load

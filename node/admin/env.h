@@ -141,7 +141,7 @@ struct admin_conf {
     struct password_cost password_cost;
     const struct backup_conf *backup; /* lives until the next reload */
     struct sso_conf sso;
-    bool health_needs_redundancy;
+    bool strict_health;
     uint32_t login_methods; /* of the enabled listeners: a bit for each enum vet_step, and LOGIN_ANONYMOUS */
     enum source_readiness source_readiness;
     user_export_read_fn *read_user_export;

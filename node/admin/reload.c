@@ -17,7 +17,7 @@ void admin_conf_follow(struct admin_conf *conf, const struct admin_reload *r)
     conf->password_cost = r->password_cost;
     conf->backup = r->backup;
     conf->sso = r->sso;
-    conf->health_needs_redundancy = r->health_needs_redundancy;
+    conf->strict_health = r->strict_health;
     conf->login_methods = r->login_methods;
     conf->source_readiness = r->source_readiness;
 }

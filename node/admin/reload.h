@@ -30,7 +30,7 @@ struct admin_reload {
     struct password_cost password_cost;
     const struct backup_conf *backup;
     struct sso_conf sso;
-    bool health_needs_redundancy;
+    bool strict_health;
     uint32_t login_methods;
     enum source_readiness source_readiness;
 };

@@ -59,7 +59,7 @@ static void settings_show(struct reload *r)
     r->result.password_cost.passes = r->now->conf->auth.argon2_passes;
     r->result.backup = &r->now->conf->backup;
     r->result.sso = sso_conf_of(r->now->conf);
-    r->result.health_needs_redundancy = r->now->conf->cluster.health_needs_redundancy;
+    r->result.strict_health = r->now->conf->cluster.strict_health;
     r->result.login_methods = login_methods_of(r->now->conf);
     const enum config_auto needs_sources = r->now->conf->cluster.ready_needs_sources;
     r->result.source_readiness = needs_sources == CONFIG_AUTO  ? SOURCES_FAIL_CHECKS_WITH_HOST

@@ -122,7 +122,9 @@ class TestDirectories(Upgraded, ClusterCase):
         node = self.of_release(RELEASE_0_4_0)
         self.assertEqual(node.ask("config", "set", PASSWORDS, "true"), "ok\n")
         self.assertEqual(setting(restart(node), WILLS), "false  # default")
+        os.mkdir(os.path.join(node.data, "replicated.aside-1"))
         restart(restart(node, RELEASE_0_3_0))
+        until(lambda: "store_set_aside/replicated.aside-1" in health(node, "notices"), WAIT, node.log)
         self.assertEqual(node.ask("config", "unset", DISCONNECTS), "ok\n")
         for each in (self.restored(node), restart(restart(node, RELEASE_0_3_0))):
             self.assertEqual([setting(each, key) for key in (PASSWORDS, DISCONNECTS, STUCK)], ["true  # cluster", "10  # default", "true" + KEPT])

@@ -34,7 +34,7 @@ const struct alarm_help health_alarms[] = {
         {
             "Disk and process",
             "store_set_aside/FOLDER",
-            LEVEL_WARNING,
+            LEVEL_STRICT,
             "This folder in the data directory has a store that the node no longer uses. The alarm says why. "
             "The folder takes disk space, and may have the last copy of some data.",
             "After damage, check the disk. Delete store.aside-TIME when you have read its report.txt. Delete "

@@ -19,9 +19,9 @@ enum { ALARMS_ACTIVE_MAX = 256, ALARMS_PAST_MAX = 256, ALARM_NAME_MAX = 160, ALA
 
 enum alarm_level {
     LEVEL_WARNING,
-    LEVEL_CRITICAL,   /* clients are refused, data is lost, or a node is down */
-    LEVEL_HINT,       /* the state may be meant, so it leaves the node healthy */
-    LEVEL_REDUNDANCY, /* a warning, or a hint without cluster.health_needs_redundancy */
+    LEVEL_CRITICAL, /* clients are refused, data is lost, or a node is down */
+    LEVEL_HINT,     /* the state may be meant, so it leaves the node healthy */
+    LEVEL_STRICT,   /* a warning, or a hint without cluster.strict_health */
 };
 
 /* A kind of alarm, for `covey ctl health`, `covey man covey-alarms` and the manual. Modules list their rows.

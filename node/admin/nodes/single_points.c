@@ -158,7 +158,7 @@ static const struct alarm_help single_point_alarms[] = {
         {
             "Cluster",
             "single_listener",
-            LEVEL_REDUNDANCY,
+            LEVEL_STRICT,
             "The other nodes listen only on loopback addresses, so no device could connect after the loss of "
             "this node. A cluster on one machine does not have this alarm.",
             "Add a listener for all nodes in the dashboard. Or run `covey cluster init --share` on this "

@@ -89,7 +89,7 @@ static const struct alarm_help zone_alarms[] = {
         {
             "Cluster",
             "zone_quorum/ZONE",
-            LEVEL_REDUNDANCY,
+            LEVEL_STRICT,
             "This zone has two replicas of some partitions, so their sessions would be unavailable after its "
             "loss.",
             "Run nodes in at least three zones; the replicas then move by themselves. `covey ctl cluster "
@@ -99,7 +99,7 @@ static const struct alarm_help zone_alarms[] = {
         {
             "Cluster",
             "zone_missing",
-            LEVEL_REDUNDANCY,
+            LEVEL_STRICT,
             "Only some nodes have a zone. The others count as a zone each, so two replicas may be in one "
             "place.",
             "Set cluster.zone on the other nodes too, and restart them one by one.",

@@ -299,7 +299,7 @@ struct config_cluster {
     uint64_t claim_timeout_ms;
     uint64_t forward_timeout_ms;
     uint64_t takeover_delay_ms;
-    bool health_needs_redundancy;
+    bool strict_health;
     uint64_t drain_delay_ms;
     enum config_auto ready_needs_sources;
     uint64_t drain_rate; /* clients a second */

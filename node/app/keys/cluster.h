@@ -146,8 +146,8 @@
     KEY("cluster.takeover_delay", DURATION, 0, cluster.takeover_delay_ms, "1m", MS_S, 7 * 24 * 3600 * MS_S, NULL, \
         "how long a node is offline before others take over its delayed messages and requests of rules",     \
         "Keep it above the time that a restart takes: requests may be sent twice otherwise.", "10m"),        \
-    KEY("cluster.health_needs_redundancy", BOOL, RELOAD, cluster.health_needs_redundancy, "true", 0, 0,      \
-        NULL, "covey ctl health fails for the alarms single_listener, zone_quorum and zone_missing; false: it shows them as notices", \
+    KEY("cluster.strict_health", BOOL, RELOAD, cluster.strict_health, "true", 0, 0,                          \
+        NULL, "covey ctl health fails for the alarms single_listener, zone_quorum, zone_missing and store_set_aside; false: it shows them as notices", \
         "Switch it off if your cluster is meant to depend on one node or zone.", "false"),                   \
     KEY("cluster.drain_delay", DURATION, 0, cluster.drain_delay_ms, "10s", 0, MS_H, NULL,                    \
         "how long a node that is drained answers /readyz with 503 before it moves its clients; it does not wait if nobody has asked /readyz for a minute", \
