@@ -47,6 +47,7 @@ class Node:
         self.dir = os.path.join(folder, f"n{number}")
         os.makedirs(self.dir)
         self.port, self.http = ports
+        self.cluster_bind = seeds[number]
         self.conf = os.path.join(self.dir, "covey.yaml")
         self.env = {**environment(), **(env or {})}
         self.process: subprocess.Popen[bytes] | None = None
@@ -61,7 +62,7 @@ mqtt: {{max_mqueue_len: 100000, max_subscriptions: 0, max_topic_levels: 128}}
         if len(seeds) > 1:
             write_private(os.path.join(self.dir, "secret"), "a secret for the benchmark, not for use\n")
             text += f"""cluster:
-  bind: "{seeds[number]}"
+  bind: "{self.cluster_bind}"
   secret_file: {self.dir}/secret
   static: {{seeds: {json.dumps(seeds)}}}
 """
