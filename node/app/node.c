@@ -145,11 +145,13 @@ static void to_worker(void *ctx, uint32_t shard, struct mailbag *bag)
     io_post(p->io, shard, bag);
 }
 
-static const struct history_ops *history_thread_make(struct parts *p)
+static void store_ops_make(struct parts *p, struct node_conf *nc)
 {
-    p->history_thread = history_thread_new(&(struct history_thread_conf){
-        p->store, p->conf->node.data_dir, replication_ops(p->replication), to_worker, p});
-    return history_thread_ops(p->history_thread);
+    const struct replication_ops *ops = replication_ops(p->replication);
+    p->history_thread = history_thread_new(&(struct history_thread_conf){p->store, ops, to_worker, p});
+    p->store_meter = (struct store_meter){p->store, ops, p->conf->node.data_dir, p->conf->storage.map_size};
+    nc->histories = history_thread_ops(p->history_thread);
+    nc->space = store_meter_ops(&p->store_meter);
 }
 
 static enum err core_start(struct parts *p)
@@ -189,7 +191,7 @@ static enum err core_start(struct parts *p)
     nc.limits = p->limits = limits_new(nc.seed);
     limits_address_source_set(p->limits, io_address_usage);
     enum err e = replication_make(p, &nc);
-    nc.histories = history_thread_make(p);
+    store_ops_make(p, &nc);
     if (e == OK)
         e = node_new(&p->node, &nc);
     acl_unref(acl); /* the shards have their own */

@@ -6,6 +6,7 @@
 
 #include "node/admin/admin.h"
 #include "node/app/boot.h"
+#include "node/io/store_meter.h"
 #include "node/mesh/mesh.h"
 
 /* A start of all parts within one process, which the mesh has asked for. */
@@ -31,6 +32,7 @@ struct parts {
     struct limits *limits;
     struct cluster_io *cluster; /* NULL: the node is alone */
     struct cluster_view_ops cluster_view;
+    struct store_meter store_meter;
     struct history_thread *history_thread;
     struct replication *replication; /* NULL: sessions are not replicated */
     struct authn *authn;

@@ -4,6 +4,7 @@
 #include "node/core/access/gate.h"
 #include "node/core/history/recording.h"
 #include "node/core/session/qos0_wait.h"
+#include "node/core/queue/long_queue.h"
 #include "node/core/retain/delayed_pace.h"
 #include "node/core/roam/forward.h"
 #include "node/core/roam/handoff.h"
@@ -56,7 +57,7 @@ static bool queue_refuses(struct publication *p, struct session *s, unsigned qos
     if (s->is_backlog || p->is_leased)
         return false;
     const struct settings *set = s->shard->settings;
-    if (unlikely(deliver_exceeds(s->q, p, set->queue_len_max, (set->queue_bytes_max + 1) / 2) ||
+    if (unlikely(deliver_exceeds(s->q, p, long_queue_len_min(set), (set->queue_bytes_max + 1) / 2) ||
                  client_id_is_bridge(session_id(s))) &&
         deliver_limits_refuse(p, s, qos))
         return true;

@@ -55,6 +55,8 @@ static inline bool deliver_exceeds(const struct sendq *q, const struct publicati
 /* Whether the session's queue, which exists, has no room for p; and what is counted and logged then. */
 bool deliver_queue_is_full(const struct session *s, const struct publication *p);
 void deliver_refuse_full(struct publication *p, struct session *s);
+/* Whether that queue would take no message with QoS 1 if it had this length and size. */
+bool deliver_queue_is_full_at(const struct session *s, uint64_t len, uint64_t bytes);
 /* Judges p, with this QoS, for the queue of a bridge or a long one (queue/long_queue.h). True: the queue is
  * full, and the drop is counted. */
 bool deliver_limits_refuse(struct publication *p, struct session *s, unsigned qos);

@@ -6,6 +6,7 @@
  * here is read-only while shards run, or made for concurrent use. */
 
 #include "node/core/settings.h"
+#include "node/core/store_space.h"
 #include "node/core/partition/conf.h"
 #include "node/core/shard.h"
 #include "proto/base/log.h"
@@ -47,6 +48,7 @@ struct node_conf {
     uint32_t acl_slots;              /* verdicts that a shard remembers */
     const struct ask_ops *asks;      /* who is asked where no rule fits, see gate_ask.h; NULL: nobody */
     struct store *store;
+    struct store_space_ops space;
     const struct history_ops *histories; /* may be NULL, see history/ops.h */
     struct partition_conf partitions;
     struct limits *limits; /* what users and addresses use, see node/limits; NULL: they have no limits */

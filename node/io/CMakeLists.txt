@@ -57,6 +57,7 @@ covey_library(NAME node_io
     sources/trial.c
     sources/unusable_rows.c
     stats.c
+    store_meter.c
     tls/cert_name.c
     tls/certs.c
     tls/certs_context.c

@@ -8,8 +8,6 @@
 #include "proto/base/check.h"
 #include "storage/walk.h"
 
-#include <sys/statvfs.h>
-
 struct history_thread {
     struct history_thread_conf conf;
     struct history_ops ops;
@@ -77,28 +75,10 @@ static void on_scan(void *thread, struct history_job *job)
     CHECK(pool_push(t->pool, &queued->base));
 }
 
-static void on_usage(void *thread, bool is_local, uint64_t *used, uint64_t *max)
-{
-    const struct history_thread_conf *conf = &((const struct history_thread *)thread)->conf;
-    if (!is_local) {
-        struct replication_status status;
-        conf->replication->status(conf->replication->ctx, &status);
-        *used = status.file.used_bytes;
-        *max = status.file.usable_bytes;
-        return;
-    }
-    struct statvfs disk;
-    store_usage(conf->store, used, max);
-    if (statvfs(conf->data_dir, &disk) != 0)
-        return;
-    const uint64_t on_disk = store_end_bytes(conf->store) + (uint64_t)disk.f_bavail * disk.f_frsize;
-    *max = on_disk < *max ? on_disk : *max;
-}
-
 struct history_thread *history_thread_new(const struct history_thread_conf *conf)
 {
     struct history_thread *t = mem_alloc(sizeof *t);
-    *t = (struct history_thread){.conf = *conf, .ops = {t, on_scan, on_usage}};
+    *t = (struct history_thread){.conf = *conf, .ops = {t, on_scan}};
     t->pool = pool_new(&(struct pool_conf){.threads = 1,
                                            .queue_max = NODE_SHARDS_MAX * HISTORY_JOBS_MAX,
                                            .ctx = t,

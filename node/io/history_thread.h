@@ -16,7 +16,6 @@ struct store;
 
 struct history_thread_conf {
     struct store *store;
-    const char *data_dir;
     const struct replication_ops *replication; /* NULL: a single node */
     void (*post)(void *ctx, uint32_t shard, struct mailbag *bag);
     void *ctx;

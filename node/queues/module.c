@@ -55,13 +55,16 @@ static void filling_raise(const struct queues_check *c, const struct queue_alarm
     const unsigned long long n = a->messages;
     if (a->limit == QUEUE_LIMIT_BYTES)
         alarm_on(c->alarms, c->wall_ms, kind, a->client_id,
-                 "%llu messages wait, with more than half of mqtt.max_mqueue_bytes", n);
+                 "The queue has a length of %llu, and more than half of mqtt.max_mqueue_bytes", n);
     else if (a->limit == QUEUE_LIMIT_MEMORY)
-        alarm_on(c->alarms, c->wall_ms, kind, a->client_id,
-                 "%llu messages wait, and long queues have used half of their share of the memory", n);
+        alarm_on(
+            c->alarms, c->wall_ms, kind, a->client_id,
+            "The queue has a length of %llu, and long queues are running out of their share of the memory",
+            n);
     else
-        alarm_on(c->alarms, c->wall_ms, kind, a->client_id,
-                 "%llu messages wait, and long queues have used half of their share of the store", n);
+        alarm_on(
+            c->alarms, c->wall_ms, kind, a->client_id,
+            "The queue has a length of %llu, and long queues are running out of their share of the store", n);
 }
 
 static void full_raise(const struct queues_check *c, const struct queue_alarm *a)
@@ -70,19 +73,21 @@ static void full_raise(const struct queues_check *c, const struct queue_alarm *a
     const unsigned long long n = a->messages;
     if (a->limit == QUEUE_LIMIT_BYTES)
         alarm_on(c->alarms, c->wall_ms, kind, a->client_id,
-                 "%llu messages were dropped: raise mqtt.max_mqueue_bytes", n);
+                 "The queue has dropped %llu of its messages: raise mqtt.max_mqueue_bytes", n);
     else if (a->limit == QUEUE_LIMIT_MEMORY)
-        alarm_on(c->alarms, c->wall_ms, kind, a->client_id,
-                 "%llu messages were dropped: add memory, or give the client a persistent session", n);
+        alarm_on(
+            c->alarms, c->wall_ms, kind, a->client_id,
+            "The queue has dropped %llu of its messages: add memory, or give the client a persistent session",
+            n);
     else
         alarm_on(c->alarms, c->wall_ms, kind, a->client_id,
-                 "%llu messages were dropped: add disk space, or raise storage.map_size", n);
+                 "The queue has dropped %llu of its messages: add disk space, or raise storage.map_size", n);
 }
 
 static void capped_raise(const struct queues_check *c, const struct queue_alarm *a)
 {
     alarm_note(c->alarms, c->wall_ms, &queue_alarms[ALARM_QUEUE_CAPPED], a->client_id,
-               "%llu messages were dropped: unset or raise mqtt.max_mqueue_len",
+               "The queue has dropped %llu of its messages: unset or raise mqtt.max_mqueue_len",
                (unsigned long long)a->messages);
 }
 

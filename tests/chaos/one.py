@@ -212,8 +212,6 @@ def main() -> int:
     common = {**server.settings(mountpoint), **readers.settings(mountpoint),
               "log.level": args.log_level, "cluster.without_majority": args.without_majority}
     may_be_full = "full" in args.faults
-    if list(args.faults) == ["full"]:       # the disk is the limit under test, and long queues may take only a share of so small a one
-        common["mqtt.max_mqueue_len"] = 0
     workers = itertools.cycle(map(int, args.workers.split(",")))
 
     def settings(address: str) -> dict[str, Any]:

@@ -2,8 +2,7 @@
 #ifndef COVEY_CORE_HISTORY_OPS_H
 #define COVEY_CORE_HISTORY_OPS_H
 
-/* What the I/O layer does for histories. Without it, as in the simulator, a shard reads pages itself, and its
- * store has no limit. */
+/* What the I/O layer does for histories. Without it, as in the simulator, a shard reads pages itself. */
 
 #include "node/core/history/scan.h"
 
@@ -22,8 +21,6 @@ struct history_ops {
     void *ctx;
     /* Runs the scan on another thread, and mails the job to history_on_scanned(). */
     void (*scan)(void *ctx, struct history_job *job);
-    /* Reports the bytes that the local or replicated store uses, and how many it takes before it refuses. */
-    void (*usage)(void *ctx, bool is_local, uint64_t *used, uint64_t *max);
 };
 
 enum { HISTORY_JOBS_MAX = 16 }; /* of one shard at a time */

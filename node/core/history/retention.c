@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/history/retention.h"
 
-#include "node/core/history/ops.h"
 #include "node/core/partition/alone.h"
 #include "node/core/partition/state.h"
+#include "node/core/queue/budget.h"
 #include "node/core/session/queue_disk.h"
 #include "proto/base/mem.h"
 
@@ -141,22 +141,32 @@ static uint64_t space_of(const struct history *h, uint64_t used, uint64_t max)
     return bytes + (limit - used) / parts / (count ? count : 1);
 }
 
+/* Long queues may use half of the margin that histories leave, and no history shrinks for that. */
+static struct store_space space_beside_queues(const struct shard *sh)
+{
+    const bool is_local = node_is_alone(sh);
+    struct store_space space = store_space_get(&sh->node->conf.space, is_local);
+    const uint64_t half_margin = (space.usable_bytes - history_store_limit(space.usable_bytes)) / 2;
+    const uint64_t excess =
+        queue_budget_used(sh, is_local ? QUEUE_POOL_LOCAL_STORE : QUEUE_POOL_REPLICATED_STORE);
+    const uint64_t ignored = excess < half_margin ? excess : half_margin;
+    space.used_bytes -= ignored < space.used_bytes ? ignored : space.used_bytes;
+    return space;
+}
+
 void histories_retain(struct shard *sh)
 {
     struct histories *all = sh->histories;
-    const struct history_ops *ops = sh->node->conf.histories;
     const bool is_due = sh->now_ms >= all->look_ms && !list_is_empty(&all->all);
-    uint64_t used = 0, max = 0;
+    const struct store_space space = is_due ? space_beside_queues(sh) : (struct store_space){0};
     if (is_due)
         all->look_ms = sh->now_ms + RETENTION_MS;
-    if (is_due && ops)
-        ops->usage(ops->ctx, node_is_alone(sh), &used, &max);
     list_each (l, &all->all) {
         struct history *h = container_of(l, struct history, link);
         if (!history_is_running(h))
             continue;
-        if (max)
-            h->space_bytes = space_of(h, used, max);
+        if (space.usable_bytes)
+            h->space_bytes = space_of(h, space.used_bytes, space.usable_bytes);
         const uint64_t bytes_max =
             h->space_bytes < h->stored.bytes_max ? h->space_bytes : h->stored.bytes_max;
         h->is_retention_due |= is_due || h->session->q->queued_bytes > bytes_max + EXCESS_BYTES;

@@ -40,6 +40,15 @@ void queue_alarm_raise(const struct session *s, enum queue_alarm_kind kind, enum
     a->limit = limit;
 }
 
+void queue_alarms_end(const struct session *s)
+{
+    for (enum queue_alarm_kind kind = 0; kind < QUEUE_ALARM_KINDS; kind++) {
+        struct queue_alarm *a = queue_alarm_find(s->shard, kind, s->hash);
+        if (a)
+            a->until_ms = 0;
+    }
+}
+
 bool queue_alarms_exist(const struct node *n, uint32_t shard)
 {
     return __atomic_load_n(&n->shards[shard]->queue_alarms.has_any, __ATOMIC_RELAXED);

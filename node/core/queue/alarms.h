@@ -14,6 +14,7 @@ struct shard;
 /* Raises the alarm, or makes it last for so long from now. The kinds for drops count one message. */
 void queue_alarm_raise(const struct session *s, enum queue_alarm_kind kind, enum queue_limit limit,
                        uint64_t duration_ms);
+void queue_alarms_end(const struct session *s);
 
 /* Whether queue_alarms_each() may find one. Any thread. */
 bool queue_alarms_exist(const struct node *n, uint32_t shard);

@@ -10,23 +10,38 @@
 
 enum { QUEUE_DROP_ALARM_MS = 60000 };
 
-/* Nobody was promised a message with QoS 0, and it would wait in memory. So it makes no queue long. */
-static enum queue_limit limit_reached(const struct session *s, const struct publication *p, unsigned qos)
+/* The limit that the queue would exceed at this length and size. Nobody was promised a message with QoS 0,
+ * and it would wait in memory. So it makes no queue long. */
+static enum queue_limit limit_at(const struct session *s, const struct long_queue *watched, uint64_t len,
+                                 uint64_t bytes, unsigned qos)
 {
     const struct settings *set = s->shard->settings;
     const bool is_bridge = client_id_is_bridge(session_id(s));
-    if (deliver_exceeds(s->q, p, 0, is_bridge ? set->bridge_queue_bytes_max : set->queue_bytes_max))
+    const uint64_t bytes_max = is_bridge ? set->bridge_queue_bytes_max : set->queue_bytes_max;
+    const uint32_t len_max = is_bridge ? set->bridge_queue_len_max : set->queue_len_max;
+    if (bytes_max && bytes > bytes_max)
         return QUEUE_LIMIT_BYTES;
-    if (!deliver_exceeds(s->q, p, is_bridge ? set->bridge_queue_len_max : set->queue_len_max, 0))
+    if (!len_max || len <= len_max)
         return QUEUE_LIMIT_NONE;
-    if (is_bridge || !qos || !set->is_queue_len_soft || !long_queue_is_active(s))
+    if (is_bridge || !qos || !set->is_queue_len_soft)
         return QUEUE_LIMIT_LEN;
-    return long_queue_budget_check(s, deliver_queued_size(p));
+    return long_queue_limit_at(s, watched, len, bytes);
+}
+
+static enum queue_limit limit_reached(const struct session *s, const struct long_queue *watched,
+                                      const struct publication *p, unsigned qos)
+{
+    return limit_at(s, watched, s->q->queued + 1ull, s->q->queued_bytes + deliver_queued_size(p), qos);
 }
 
 bool deliver_queue_is_full(const struct session *s, const struct publication *p)
 {
-    return limit_reached(s, p, p->m.qos) != QUEUE_LIMIT_NONE;
+    return limit_reached(s, NULL, p, p->m.qos) != QUEUE_LIMIT_NONE;
+}
+
+bool deliver_queue_is_full_at(const struct session *s, uint64_t len, uint64_t bytes)
+{
+    return limit_at(s, NULL, len + 1, bytes + sizeof(struct msg), 1) != QUEUE_LIMIT_NONE;
 }
 
 /* Said once for a session; one message may find a great many queues full, and then not for all of them. */
@@ -56,7 +71,7 @@ bool __attribute__((noinline)) deliver_features_refuse(struct publication *p, st
 
 static void client_drop_note(struct session *s, enum queue_limit limit)
 {
-    if (long_queue_is_active(s)) {
+    if (long_queue_is_active(s, long_queue_watch(s))) {
         queue_alarm_raise(s, limit == QUEUE_LIMIT_LEN ? QUEUE_ALARM_CAPPED : QUEUE_ALARM_FULL, limit,
                           QUEUE_DROP_ALARM_MS);
     } else if (!s->conn && session_is_persistent(s)) {
@@ -68,11 +83,9 @@ static void client_drop_note(struct session *s, enum queue_limit limit)
 bool deliver_limits_refuse(struct publication *p, struct session *s, unsigned qos)
 {
     const bool is_watched = qos && !s->is_dormant && !client_id_is_bridge(session_id(s));
-    if (is_watched)
-        long_queue_watch(s);
-    enum queue_limit limit = limit_reached(s, p, qos);
+    enum queue_limit limit = limit_reached(s, is_watched ? long_queue_watch(s) : NULL, p, qos);
     if (limit != QUEUE_LIMIT_NONE && queue_make_room(s))
-        limit = limit_reached(s, p, qos);
+        limit = limit_reached(s, NULL, p, qos);
     if (limit == QUEUE_LIMIT_NONE) {
         if (is_watched)
             long_queue_count_in(s, deliver_queued_size(p));

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/queue/long_queue.h"
 
+#include "node/core/access/own_acl.h"
 #include "node/core/partition/state.h"
 #include "node/core/queue/alarms.h"
 #include "node/core/queue/budget.h"
@@ -73,22 +74,21 @@ static uint64_t idle_ms_of(const struct session *s, const struct long_queue *l)
     return idle_ms < served_ms ? idle_ms : served_ms;
 }
 
-bool long_queue_is_active(const struct session *s)
+bool long_queue_is_active(const struct session *s, const struct long_queue *l)
 {
-    const struct long_queue l = long_queue_of(s);
-    return !s->is_dormant && idle_ms_of(s, &l) < QUEUE_ACTIVE_MS;
+    return !s->is_dormant && idle_ms_of(s, l) < QUEUE_ACTIVE_MS;
 }
 
-/* The excess with one more message of this size; 0: without one. The sizes of stored messages are not known,
- * so those within the default length count with the average size at most. */
-static uint64_t excess_with(const struct session *s, const struct long_queue *l, size_t message_bytes)
+/* The excess of the queue at this length and size. The sizes of stored messages are not known, so those
+ * within the default length count with the average size at most. */
+static uint64_t excess_at(const struct session *s, const struct long_queue *l, uint64_t len, uint64_t bytes)
 {
     const struct settings *set = s->shard->settings;
-    const uint64_t len = s->q->queued + (message_bytes != 0), bytes = s->q->queued_bytes + message_bytes;
     if (!set->is_queue_len_soft || len <= set->queue_len_max)
         return 0;
     const uint64_t by_average = bytes / len * set->queue_len_max;
-    return bytes - (l->base_bytes < by_average ? l->base_bytes : by_average) +
+    const bool has_base = s->q->queued >= set->queue_len_max && l->base_bytes < by_average;
+    return bytes - (has_base ? l->base_bytes : by_average) +
            (len - set->queue_len_max) * queue_pool_overhead(l->pool);
 }
 
@@ -103,25 +103,38 @@ static enum queue_limit limit_of_pool(enum queue_pool pool)
     return pool == QUEUE_POOL_MEMORY ? QUEUE_LIMIT_MEMORY : QUEUE_LIMIT_STORE;
 }
 
-enum queue_limit long_queue_budget_check(const struct session *s, size_t message_bytes)
+static struct long_queue *long_queue_get(const struct session *s)
 {
+    return &s->shard->long_queues.v[s->q->long_at - 1];
+}
+
+static enum queue_limit soft_limit_at(const struct session *s, const struct long_queue *l, uint64_t len,
+                                      uint64_t bytes)
+{
+    if (!long_queue_is_active(s, l))
+        return QUEUE_LIMIT_LEN;
+    const uint64_t share = queue_budget_share(s->shard, l->pool, claim_of(s, l), l->excess_bytes);
+    return excess_at(s, l, len, bytes) > share ? limit_of_pool(l->pool) : QUEUE_LIMIT_NONE;
+}
+
+enum queue_limit long_queue_limit_at(const struct session *s, const struct long_queue *watched, uint64_t len,
+                                     uint64_t bytes)
+{
+    if (watched)
+        return soft_limit_at(s, watched, len, bytes);
     const struct long_queue l = long_queue_of(s);
-    const uint64_t share = queue_budget_share(s->shard, l.pool, claim_of(s, &l), l.excess_bytes);
-    return excess_with(s, &l, message_bytes) > share ? limit_of_pool(l.pool) : QUEUE_LIMIT_NONE;
+    return soft_limit_at(s, &l, len, bytes);
 }
 
 uint32_t long_queue_len_max(const struct session *s)
 {
     const struct settings *set = s->shard->settings;
     const struct sendq *q = s->q;
-    if (!set->is_queue_len_soft || q->queued < set->queue_len_max || !long_queue_is_active(s))
+    if (!set->is_queue_len_soft || q->queued < set->queue_len_max)
         return set->queue_len_max;
-    return long_queue_budget_check(s, q->queued_bytes / q->queued) == QUEUE_LIMIT_NONE ? 0 : q->queued;
-}
-
-static struct long_queue *long_queue_get(const struct session *s)
-{
-    return &s->shard->long_queues.v[s->q->long_at - 1];
+    const enum queue_limit limit =
+        long_queue_limit_at(s, NULL, q->queued + 1ull, q->queued_bytes + q->queued_bytes / q->queued);
+    return limit == QUEUE_LIMIT_LEN ? set->queue_len_max : limit == QUEUE_LIMIT_NONE ? 0 : q->queued;
 }
 
 static void excess_set(struct long_queue *l, uint64_t bytes)
@@ -130,7 +143,7 @@ static void excess_set(struct long_queue *l, uint64_t bytes)
     l->excess_bytes = bytes;
 }
 
-void long_queue_watch(struct session *s)
+const struct long_queue *long_queue_watch(struct session *s)
 {
     struct long_queues *all = &s->shard->long_queues;
     struct long_queue l = long_queue_of(s);
@@ -144,12 +157,13 @@ void long_queue_watch(struct session *s)
         s->q->long_at = ++all->n;
     }
     *long_queue_get(s) = l;
+    return long_queue_get(s);
 }
 
 void long_queue_count_in(struct session *s, size_t message_bytes)
 {
     struct long_queue *l = long_queue_get(s);
-    excess_set(l, excess_with(s, l, message_bytes));
+    excess_set(l, excess_at(s, l, s->q->queued + (message_bytes != 0), s->q->queued_bytes + message_bytes));
 }
 
 static bool has_half_of_its_bytes(const struct session *s)
@@ -165,7 +179,7 @@ static bool needs_watching(const struct session *s)
     if (!set->is_queue_len_soft)
         return !s->is_dormant && has_half_of_its_bytes(s);
     return s->is_dormant ? s->q->queued > set->queue_len_max
-                         : s->q->queued >= set->queue_len_max || has_half_of_its_bytes(s);
+                         : s->q->queued >= long_queue_len_min(set) || has_half_of_its_bytes(s);
 }
 
 void long_queue_on_loaded(struct session *s)
@@ -188,13 +202,21 @@ void long_queue_forget(struct session *s)
     s->q->long_at = 0;
 }
 
+/* A queue without excess is in danger too, if the others have left too little for twice its length. */
+static bool has_half_of_its_share(const struct session *s, const struct long_queue *l)
+{
+    if (l->excess_bytes)
+        return queue_budget_is_half_used(s->shard, l->pool, claim_of(s, l));
+    return soft_limit_at(s, l, 2ull * s->q->queued, 2 * s->q->queued_bytes) != QUEUE_LIMIT_NONE;
+}
+
 static void long_queue_warn(const struct session *s, const struct long_queue *l)
 {
     const uint64_t duration_ms =
         QUEUE_WARNING_MS + (uint64_t)s->shard->long_queues.n / QUEUE_VISITS_A_TICK * WHEEL_TICK_MS;
     if (has_half_of_its_bytes(s))
         queue_alarm_raise(s, QUEUE_ALARM_FILLING, QUEUE_LIMIT_BYTES, duration_ms);
-    else if (l->excess_bytes && queue_budget_is_half_used(s->shard, l->pool, claim_of(s, l)))
+    else if (has_half_of_its_share(s, l))
         queue_alarm_raise(s, QUEUE_ALARM_FILLING, limit_of_pool(l->pool), duration_ms);
 }
 
@@ -213,6 +235,7 @@ void long_queues_tick(struct shard *sh)
         if (s)
             long_queue_on_loaded(s);
     }
+    queue_budgets_tick(sh);
     if (all->visit_at >= all->n)
         all->visit_at = 0;
     for (unsigned i = 0; i < QUEUE_VISITS_A_TICK && all->visit_at < all->n; i++) {
@@ -222,9 +245,11 @@ void long_queues_tick(struct shard *sh)
             continue;
         }
         all->visit_at++;
-        long_queue_watch(s);
+        const struct long_queue *l = long_queue_watch(s);
         long_queue_count_in(s, 0);
-        if (!session_is_inactive(s) && long_queue_is_active(s))
-            long_queue_warn(s, long_queue_get(s));
+        if (own_rights_of_session(s).is_user_deleted)
+            queue_alarms_end(s);
+        else if (!session_is_inactive(s) && long_queue_is_active(s, l))
+            long_queue_warn(s, l);
     }
 }

@@ -5,29 +5,38 @@
 /* Unless mqtt.max_mqueue_len is set, the queue of an active session may be longer than that (decision 119). A
  * session is active while its client is connected and takes its messages, and for 15 minutes afterwards.
  *
- * A queue counts as long when it has reached the default length, or half of its bytes. Only then does its
+ * A queue counts as long when it has reached half of the default length, or of its bytes. Only then does its
  * shard watch the client's progress, and count the queue for the budget (budget.h).
  *
  * The 15 minutes begin anew when a session is loaded, because its client had nowhere to connect before. That
  * does not hold for a dormant session: one that was found inactive before, which its record says. */
 
 #include "node/core/queue/state.h"
+#include "node/core/settings.h"
 
 #include <stddef.h>
 
 struct session;
-struct settings;
 struct shard;
 
-/* The session must have a queue, here and below. */
-bool long_queue_is_active(const struct session *s);
-/* The budget that has no room for a message of this size in an active session's queue, if there is one. */
-enum queue_limit long_queue_budget_check(const struct session *s, size_t message_bytes);
+/* The length from which a queue counts as long; 0: none does. A length that is set has no warning. */
+static inline uint32_t long_queue_len_min(const struct settings *set)
+{
+    return set->queue_len_max >> set->is_queue_len_soft;
+}
+
+/* The session must have a queue, here and below. l is from long_queue_watch(). */
+bool long_queue_is_active(const struct session *s, const struct long_queue *l);
+/* The limit that keeps the queue from this size and this length, which is above the default one. watched is
+ * from long_queue_watch(), or NULL. */
+enum queue_limit long_queue_limit_at(const struct session *s, const struct long_queue *watched, uint64_t len,
+                                     uint64_t bytes);
 /* The length to show as the limit of a client's queue; 0: the queue is long, and may still grow. */
 uint32_t long_queue_len_max(const struct session *s);
 
-/* A message is about to join a long queue, or to be refused by it. */
-void long_queue_watch(struct session *s);
+/* A message is about to join a long queue, or to be refused by it. The result is valid until another queue is
+ * watched or forgotten. */
+const struct long_queue *long_queue_watch(struct session *s);
 /* Counts a message that is about to join a queue that is being watched. */
 void long_queue_count_in(struct session *s, size_t message_bytes);
 /* Counts a queue that has come from a store. The session may have none. */

@@ -14,9 +14,10 @@ enum queue_pool { QUEUE_POOL_MEMORY, QUEUE_POOL_LOCAL_STORE, QUEUE_POOL_REPLICAT
 
 /* How much excess all queues of the node may have in a pool. */
 struct queue_budget {
-    uint64_t bytes;      /* for a session that takes its messages */
-    uint64_t idle_bytes; /* for one that is offline or stuck */
-    uint64_t renew_ms;   /* when both are calculated again (monotonic) */
+    uint64_t bytes;        /* for a session that takes its messages */
+    uint64_t idle_bytes;   /* for one that is offline or stuck */
+    uint64_t usable_bytes; /* of the store, as both assume it */
+    uint64_t renew_ms;     /* when both are calculated again (monotonic) */
 };
 
 struct long_queues {

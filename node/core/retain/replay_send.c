@@ -50,14 +50,9 @@ static void retained_send(struct replay *r, struct subscription *sub, struct pub
 /* Whether the queue would be at most half full with so much more. The other half is for live messages. */
 static bool fits_half(struct session *s, uint32_t n, uint64_t bytes)
 {
-    struct sendq *q = s->q ? s->q : sendq_new(1);
-    struct sendq doubled = *q;
-    doubled.queued = 2 * (q->queued + n);
-    doubled.queued_bytes = 2 * (q->queued_bytes + bytes);
-    s->q = &doubled;
-    const bool is_full = deliver_queue_is_full(s, &(struct publication){.m.qos = 1});
-    s->q = q;
-    return !is_full;
+    if (!s->q)
+        s->q = sendq_new(1);
+    return !deliver_queue_is_full_at(s, 2 * ((uint64_t)s->q->queued + n), 2 * (s->q->queued_bytes + bytes));
 }
 
 bool replay_queue_takes(struct session *s, uint32_t n, uint64_t bytes)

@@ -4,8 +4,9 @@
 
 #include <stdio.h>
 
+#include "node/core/access/review_apply.h"
 #include "node/core/history/definition.h"
-#include "node/core/history/ops.h"
+#include "node/core/history/state.h"
 #include "node/core/queue/alarms.h"
 #include "node/core/queue/budget.h"
 #include "node/core/session/session.h"
@@ -13,13 +14,12 @@
 enum { LIMIT = 10, WINDOW = 4, MINUTE_MS = 60000, MESSAGE_BYTES = sizeof(struct msg) + 4 };
 
 static const struct connect_how visitor = {.id = "visitor", .version = V311, .clean = true};
-static uint64_t store_used_bytes, store_bytes;
+static uint64_t store_used_bytes, store_bytes, other_files_bytes;
 
-static void on_usage(void *ctx, bool is_local, uint64_t *used, uint64_t *max)
+static struct store_space on_measure(void *ctx, bool is_local)
 {
     (void)ctx, (void)is_local;
-    *used = store_used_bytes;
-    *max = store_bytes;
+    return (struct store_space){store_used_bytes, store_bytes - other_files_bytes, store_bytes};
 }
 
 static void restart(struct broker *b, uint64_t down_ms)
@@ -31,13 +31,12 @@ static void restart(struct broker *b, uint64_t down_ms)
 
 static int broker_make(void **state)
 {
-    static const struct history_ops ops = {.usage = on_usage};
     struct broker *b = *state = broker_new();
     b->settings.queue_len_max = LIMIT;
     b->settings.is_queue_len_soft = true;
     b->settings.inflight_max = WINDOW;
-    b->conf.histories = &ops;
-    store_used_bytes = 0;
+    b->conf.space.measure = on_measure;
+    store_used_bytes = other_files_bytes = 0;
     store_bytes = 1ull << 36;
     restart(b, 0);
     return 0;
@@ -303,19 +302,92 @@ static void an_offline_fleet_stays_within_the_bound_and_leaves_room_for_others(v
     client_lose(&c);
 }
 
+static void history_define(struct broker *b)
+{
+    static const struct history_definition history = {
+        .name = "h", .topic = "h/#", .age_ms_max = 60ull * MINUTE_MS, .bytes_max = 1 << 20, .qos = 1};
+    b->settings.histories = &history;
+    b->settings.histories_n = 1;
+    broker_wait(b, 10000);
+}
+
+static uint64_t idle_share_mb(struct broker *b)
+{
+    return queue_budget_share(b->sh, QUEUE_POOL_LOCAL_STORE, QUEUE_CLAIM_IDLE, 0) >> 20;
+}
+
 static void offline_sessions_leave_the_space_of_histories_alone(void **state)
 {
     struct broker *b = *state;
-    subscribe_and_leave(b, "keeper", "t/1");
+    store_used_bytes = history_store_limit(store_bytes) - (2ull << 30);
+    assert_int_equal(idle_share_mb(b), 384 * 7 / 8);
+    history_define(b);
+    assert_int_equal(idle_share_mb(b), 256 * 7 / 8);
+}
+
+static void a_full_history_leaves_a_share_and_does_not_shrink_for_it(void **state)
+{
+    struct broker *b = *state;
+    store_fit(640);
+    history_define(b);
+    burst(b, "h/1", 100);
     store_used_bytes = history_store_limit(store_bytes);
-    assert_int_equal(burst(b, "t/1", LIMIT + 5), 0);
+    subscribe_and_leave(b, "keeper", "t/1");
+    assert_int_equal(burst(b, "t/1", LIMIT + 400), 0);
+    assert_string_equal(alarms(b), "filling keeper store 410;");
+    assert_int_equal(burst(b, "t/1", 200), 40);
+    store_used_bytes += queue_budget_used(b->sh, QUEUE_POOL_LOCAL_STORE);
+    broker_wait(b, 5000);
+    assert_int_equal(container_of(b->sh->histories->all.next, struct history, link)->session->q->queued, 100);
+}
+
+static void a_disk_that_other_files_have_filled_leaves_a_share(void **state)
+{
+    struct broker *b = *state;
+    store_used_bytes = 1 << 20;
+    other_files_bytes = store_bytes - store_used_bytes;
+    subscribe_and_leave(b, "keeper", "t/1");
+    assert_int_equal(idle_share_mb(b), 128 * 7 / 8);
+    assert_int_equal(burst(b, "t/1", 100), 0);
+}
+
+static void a_disk_that_fills_up_shrinks_the_budget_slowly_and_with_a_warning(void **state)
+{
+    struct broker *b = *state;
+    subscribe_and_leave(b, "keeper", "t/1");
+    queue_budget_count(b->sh, QUEUE_POOL_LOCAL_STORE, 0, store_used_bytes = 2ull << 30); /* of other shards */
     broker_wait(b, 1000);
-    static const struct history_definition history = {
-        .name = "h", .topic = "h/#", .age_ms_max = MINUTE_MS, .bytes_max = 1 << 20, .qos = 1};
-    b->settings.histories = &history;
-    b->settings.histories_n = 1;
-    broker_wait(b, 1000);
-    assert_int_equal(burst(b, "t/1", 5), 5);
+    other_files_bytes = store_bytes - store_used_bytes;
+    unsigned minutes = 0, warnings = 0;
+    for (; minutes < 60 && !burst(b, "t/1", 2 * LIMIT); minutes++) {
+        broker_wait(b, MINUTE_MS);
+        warnings += strstr(alarms(b), "filling keeper") != NULL;
+        return_and_take(b, "t/1", 2 * LIMIT);
+    }
+    assert_in_range(minutes, 15, 30);
+    assert_in_range(warnings, 5, 15);
+}
+
+static void a_queue_that_will_get_no_share_has_a_warning_first(void **state)
+{
+    struct broker *b = *state;
+    store_fit(640);
+    queue_budget_count(b->sh, QUEUE_POOL_LOCAL_STORE, 0, store_bytes / 8); /* of other shards */
+    subscribe_and_leave(b, "keeper", "t/1");
+    assert_int_equal(burst(b, "t/1", LIMIT / 2 + 1), 0);
+    assert_string_equal(alarms(b), "filling keeper store 6;");
+    assert_int_equal(burst(b, "t/1", LIMIT / 2), 1);
+}
+
+static void the_session_of_a_deleted_user_has_no_alarm(void **state)
+{
+    struct broker *b = *state;
+    b->settings.queue_bytes_max = 8ull * MESSAGE_BYTES;
+    subscribe_and_leave(b, "keeper", "t/1");
+    burst(b, "t/1", 9);
+    assert_string_equal(alarms(b), "full keeper bytes 1;");
+    own_rights_set(session_find(b->sh, bytes_str("keeper")), &(struct own_rights){.is_user_deleted = true});
+    assert_string_equal(alarms(b), "");
 }
 
 static void clean_sessions_share_a_part_of_the_memory(void **state)
@@ -357,6 +429,11 @@ int main(void)
         TEST(the_longest_queue_stops_first_also_after_a_restart),
         TEST(an_offline_fleet_stays_within_the_bound_and_leaves_room_for_others),
         TEST(offline_sessions_leave_the_space_of_histories_alone),
+        TEST(a_full_history_leaves_a_share_and_does_not_shrink_for_it),
+        TEST(a_disk_that_other_files_have_filled_leaves_a_share),
+        TEST(a_disk_that_fills_up_shrinks_the_budget_slowly_and_with_a_warning),
+        TEST(a_queue_that_will_get_no_share_has_a_warning_first),
+        TEST(the_session_of_a_deleted_user_has_no_alarm),
         TEST(clean_sessions_share_a_part_of_the_memory),
         TEST(the_end_of_a_session_counts_the_messages_on_disk),
     };
