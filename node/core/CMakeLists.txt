@@ -166,6 +166,8 @@ covey_library(NAME node_core SOURCES
   roam/forward.c
   roam/handoff.c
   roam/inquiry.c
+  roam/leader_notice.c
+  roam/missed_will.c
   roam/notice.c
   roam/old_debts.c
   roam/peer_query.c

@@ -162,11 +162,12 @@ struct conn {
     uint8_t
         replaces_remote : 1; /* another node has closed a connection of the same user and client id for it */
     uint8_t login_step : 2;  /* enum login_step, see login_order.h */
-    uint8_t is_id_assigned : 1; /* its CONNECT had no client id, and got one by client_id.h */
-    uint8_t is_edge_full : 1;   /* the edge takes no packets now */
-    uint8_t is_amended : 1;     /* its messages go through publisher_amend() */
-    uint16_t receive_used;      /* QoS 1 and 2 from the client not yet acknowledged [MQTT-3.3.4-7] */
-    uint16_t alias_out_max;     /* the client's Topic Alias Maximum */
+    uint8_t is_id_assigned : 1;      /* its CONNECT had no client id, and got one by client_id.h */
+    uint8_t is_edge_full : 1;        /* the edge takes no packets now */
+    uint8_t is_amended : 1;          /* its messages go through publisher_amend() */
+    uint8_t has_bypassed_leader : 1; /* see roam/leader_notice.h */
+    uint16_t receive_used;           /* QoS 1 and 2 from the client not yet acknowledged [MQTT-3.3.4-7] */
+    uint16_t alias_out_max;          /* the client's Topic Alias Maximum */
     struct conn_peer peer;
 };
 

@@ -142,7 +142,8 @@ struct shard {
     uint64_t uid_next;
     struct claims claims;
     struct inquiries inquiries;
-    struct notices notices;
+    struct notices notices, leader_notices;
+    struct missed_wills missed_wills;
     struct vets vets;
     struct login_order login_order;
     struct gate gate;

@@ -7,6 +7,8 @@
 #include "node/core/history/histories.h"
 #include "node/core/history/serve.h"
 #include "node/core/roam/inquiry.h"
+#include "node/core/roam/leader_notice.h"
+#include "node/core/roam/missed_will.h"
 #include "node/core/roam/notice.h"
 #include "node/core/session/blobs.h"
 #include "node/core/session/payloads.h"
@@ -76,6 +78,8 @@ struct shard *shard_new(struct node *node, uint32_t number)
     claims_init(&sh->claims);
     inquiries_init(sh);
     notices_init(sh);
+    leader_notices_init(sh);
+    missed_wills_init(sh);
     vets_init(&sh->vets);
     reviews_init(&sh->reviews);
     login_order_init(&sh->login_order);
@@ -144,6 +148,8 @@ void shard_free(struct shard *sh)
     claims_fini(&sh->claims);
     inquiries_fini(sh);
     notices_fini(sh);
+    leader_notices_fini(sh);
+    missed_wills_fini(sh);
     vets_fini(&sh->vets);
     reviews_fini(&sh->reviews);
     login_order_fini(&sh->login_order);
@@ -258,6 +264,8 @@ void shard_tick(struct shard *sh)
     login_order_tick(sh);
     inquiries_tick(sh);
     notices_tick(sh);
+    leader_notices_tick(sh);
+    missed_wills_tick(sh);
     bans_tick(sh);
     delayed_tick(sh);
     replays_tick(sh);

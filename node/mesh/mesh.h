@@ -265,6 +265,7 @@ void mesh_retained_compare(struct mesh *m, void *unused);
     X(FRAMES_BAD, "cluster.frames.refused")                     \
     X(PEERS_FOREIGN, "cluster.peers.refused")                   \
     X(PARTITIONS, "cluster.partitions")                         \
+    X(LINK_GAPS, "cluster.links.gaps")                          \
     X(LINK_RESETS, "cluster.links.reset")                       \
     X(RETAINED_SENT, "cluster.retained.sent")                   \
     X(RETAINED_TAKEN, "cluster.retained.taken")                 \

@@ -41,6 +41,7 @@ struct peer {
     uint64_t resume_until_ms; /* the link is down, and its generation ends then; else 0 */
     uint32_t ends_unanswered; /* of generations, see shard_frames.c */
     bool was_linked;
+    uint32_t last_gap; /* see struct query_mail */
     struct skew skew;
     uint64_t skew_ms; /* monotonic: as of then; 0: it is not known */
     uint64_t link_ms; /* wall clock: linked since, or not linked since */

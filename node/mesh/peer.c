@@ -291,19 +291,32 @@ static void partition_note(struct mesh *m, const struct peer *p)
         peer_name(p), (unsigned long long)(away_ms / 1000));
 }
 
-static const char *link_text(const struct peer *p, enum link_resume how)
+static const char *link_text(const struct peer *p, enum link_resume how, bool has_gap)
 {
     if (!p->was_linked)
         return "For the first time";
     if (p->is_dead)
         return "Its clean sessions have missed what was published meanwhile";
+    if (has_gap)
+        return "It took this node for dead: clean sessions may have missed messages";
     return how == LINK_RESET ? "It has started again: what waited for its clean sessions is lost" : NULL;
+}
+
+/* Both nodes have run on, but one has taken the other for dead. A node that has stalled learns of it only
+ * here. */
+static void link_gap_note(struct mesh *m, struct peer *p)
+{
+    p->last_gap = __atomic_add_fetch(&m->view->link_changes, 1, __ATOMIC_RELEASE);
+    MESH_COUNT(m, LINK_GAPS);
+    LOG(m->conf.log, LOG_WARNING,
+        "cluster link gap node=%s what=\"clean sessions here may have missed its messages\"", peer_name(p));
 }
 
 void peer_on_link(struct mesh *m, struct peer *p, struct wire *w, enum link_resume how)
 {
     bool is_same_life = p->epoch == w->peer_epoch;
-    journal_tell(m, p, JOURNAL_LINK_UP, link_text(p, how));
+    const bool has_gap = how == LINK_RESET && p->was_linked && is_same_life;
+    journal_tell(m, p, JOURNAL_LINK_UP, link_text(p, how, has_gap));
     if (p->is_dead && p->was_linked && is_same_life)
         partition_note(m, p);
     set_absent(m, p, false);
@@ -321,6 +334,8 @@ void peer_on_link(struct mesh *m, struct peer *p, struct wire *w, enum link_resu
     m->had_contact = true;
     peers_contact(m);
     peer_live(m, p);
+    if (has_gap)
+        link_gap_note(m, p);
     peer_met(m, p);
     peer_note(m, p);
     members_set_reachable(m->members, &p->id, true);

@@ -217,6 +217,15 @@ static void keep(struct mesh *m, const struct node_id *holder, const struct reco
         await_return(m, k);
 }
 
+static void will_on_over(struct mesh *m, struct peer *p, struct bytes client_id, struct bytes record)
+{
+    struct will_note *note = will_note_new(record);
+    const uint64_t unnoticed_ms = 2ull * m->conf.silent_ms; /* a link counts as lost only after a silence */
+    note->unheard_ms = p->unlinked_ms > unnoticed_ms ? p->unlinked_ms - unnoticed_ms : 0;
+    will_send(m, p, &(struct rpc_will){.what = RPC_WILL_GONE, .session = record});
+    mesh_call(m, mesh_home(m, client_id), will_is_over, free, note);
+}
+
 bool wills_on_frame(struct mesh *m, struct peer *p, struct bytes body)
 {
     struct rpc_will w;
@@ -233,14 +242,15 @@ bool wills_on_frame(struct mesh *m, struct peer *p, struct bytes body)
             kept_free(m, k);
         break;
     case RPC_WILL_OVER:
-        will_send(m, p, &(struct rpc_will){.what = RPC_WILL_GONE, .session = w.session});
-        mesh_call(m, mesh_home(m, r.client_id), will_is_over, free, will_note_new(w.session));
+        will_on_over(m, p, r.client_id, w.session);
         break;
     case RPC_WILL_ASK:
     case RPC_WILL_REPLACED:
     case RPC_WILL_NOT_REPLACED:
     case RPC_WILL_PUBLISHED:
     case RPC_WILL_NOTED:
+    case RPC_WILL_LEADER_PUBLISHED:
+    case RPC_WILL_LEADER_NOTED:
         will_queries_on_frame(m, p, w.what, r.client_id, r.stamp);
         break;
     case RPC_WILL_WHATS:

@@ -153,6 +153,8 @@ enum rpc_will_what {
     RPC_WILL_NOT_REPLACED,
     RPC_WILL_PUBLISHED,
     RPC_WILL_NOTED,
+    RPC_WILL_LEADER_PUBLISHED,
+    RPC_WILL_LEADER_NOTED,
     RPC_WILL_WHATS
 };
 struct rpc_will {

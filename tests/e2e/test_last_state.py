@@ -101,7 +101,6 @@ class LastState(PartitionCase):
         for client in old:
             client.close()
         until(lambda: not {f"state/{name}" for name in GONE} & set(alone.wrong()), 20, "the node that is alone publishes its wills")
-        until(lambda: not {f"state/{name}" for name in GONE} & set(self.views[1].wrong()), 60, "the others publish their copies")
         nodes.mend(2)
         self.judge(nodes)
 

@@ -4,7 +4,8 @@
  * answer, publishes no will of a connection that was replaced before it asked.
  *
  * A device with a local session says "online" after each CONNACK. It leaves node A, which may be away, may connect to node B,
- * and may leave that too. A may end the old connection before it knows that it is away, and may restart.
+ * and may leave that too. A may end the old connection before it knows that it is away, and may restart. The link may
+ * drop the will on its way to a clean subscriber.
  *
  * sound:  SOUND
  * broken: NO_INQUIRY     A publishes the will without asking B
@@ -12,11 +13,12 @@
  * broken: EARLY_NOTICE   the notice leaves before the will is delivered
  * broken: NOT_STORED     a restart loses the notice, but not the will in the outbox
  * broken: DROP_IN_DOUBT  A drops the will if it gets no answer
+ * broken: NO_RESEND      A does not send a will again that the link has dropped
  * broken: REACH          no rule is broken: a late will is corrected */
 
-mtype = { OPEN, ASKING, ANSWERED, IN_OUTBOX, OVER };
+mtype = { OPEN, ASKING, ANSWERED, IN_OUTBOX, MISSED, OVER };
 mtype old = OPEN;         /* the connection at A, and then its will */
-bool isAway, wasAway, isInDoubt;
+bool isAway, wasAway, isInDoubt, wasMissed;
 bool wantsB, isAtB, hasAnnounced;
 bool isOnline = true;     /* the last state that subscribers have */
 bool hasNotice, beganBefore, isReplaced, wasAtBWhenAsked, wasCorrected;
@@ -50,8 +52,8 @@ init {
   :: d_step { isAway && hasNotice -> hasNotice = false }
 #endif
 
-  /* The claim waits for the will, unless A does not answer. */
-  :: d_step { wantsB && !isAtB && (old == OVER || isAway) -> isAtB = true; hasAnnounced = false }
+  /* The claim waits for the will, unless A does not answer. It does not wait for one that is sent again. */
+  :: d_step { wantsB && !isAtB && (old == OVER || isAway || wasMissed) -> isAtB = true; hasAnnounced = false }
   :: d_step { isAtB && !hasAnnounced -> hasAnnounced = true; isOnline = true }
 
   :: d_step { old == OPEN && !isInDoubt -> publish() }
@@ -71,6 +73,10 @@ init {
 #endif
      }
 
+  :: d_step { old == IN_OUTBOX && isAway -> old = MISSED; wasMissed = true }
+#ifndef NO_RESEND
+  :: d_step { old == MISSED && !isAway -> old = ASKING; wasAtBWhenAsked = isAtB }
+#endif
   :: d_step { old == IN_OUTBOX && !isAway -> old = OVER; isOnline = false; beganBefore = isAtB }
 #ifndef NO_NOTICE
   :: d_step { hasNotice && MAY_TELL && !isAway ->

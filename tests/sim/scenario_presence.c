@@ -3,6 +3,7 @@
  * fault. In the end each device's last state has to be true: in the retained messages of all nodes, and at a
  * persistent and a clean subscriber. */
 #include "node/core/roam/inquiry.h"
+#include "node/mesh/mesh_i.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/world_i.h"
 
@@ -155,6 +156,28 @@ static void presence_after_a_long_stall(struct stage *s)
     fleet_judge_undisturbed(&f);
 }
 
+static uint64_t link_gaps(const struct stage *s, uint32_t node)
+{
+    return s->world->nodes[node].mesh->counters[MC_LINK_GAPS];
+}
+
+/* A clean subscriber stays connected to a node that stalls until it counts as dead. */
+static void a_stalled_node_gets_the_wills_it_missed(struct stage *s)
+{
+    struct actor *lamp = actor_new_local(s, "lamp"), *watcher = actor_new_local(s, "watcher");
+    lamp->will_topic = "lamp";
+    actor_connect(lamp, 0, true);
+    actor_connect(watcher, HOME, true);
+    actor_subscribe(watcher, "lamp", 1);
+    world_stall(s->world, HOME, 30000);
+    stage_run(s, 25000);
+    actor_drop(lamp);
+    stage_run(s, 20000);
+    actor_expect_all(watcher, 1, 100);
+    if (link_gaps(s, HOME) < 2 || !link_gaps(s, 0))
+        stage_fail(s, "the gap is not counted on both sides");
+}
+
 static void presence_after_a_stall_with_open_sockets(struct stage *s)
 {
     struct fleet f;
@@ -166,23 +189,41 @@ static void presence_after_a_stall_with_open_sockets(struct stage *s)
     fleet_judge_undisturbed(&f);
 }
 
-/* The stalled node also reads an old 1 from each socket. */
-static void presence_of_devices_that_are_gone_again(struct stage *s)
+/* The devices move and leave again. The stalled node will read an old 1 from each socket. */
+static void fleet_leave_twice(struct fleet *f, bool closes_old)
 {
-    struct fleet f;
+    struct stage *s = f->stage;
     const uint32_t ms = ms_between(s, 6000, 20000);
-    fleet_init(&f, s);
     world_stall(s->world, HOME, ms);
-    for (struct device *d = f.devices; d < f.devices + DEVICES; d++)
+    for (struct device *d = f->devices; d < f->devices + DEVICES; d++)
         actor_publish(d->at_home, d->topic, 1, 1);
-    fleet_close_old(&f);
-    fleet_move(&f);
+    if (closes_old)
+        fleet_close_old(f);
+    fleet_move(f);
     stage_run(s, 500);
-    for (struct device *d = f.devices; d < f.devices + DEVICES; d++) {
+    for (struct device *d = f->devices; d < f->devices + DEVICES; d++) {
         actor_drop(d->moved);
         d->is_on = false;
     }
     stage_run(s, ms);
+}
+
+static void presence_of_devices_that_are_gone_again(struct stage *s)
+{
+    struct fleet f;
+    fleet_init(&f, s);
+    fleet_leave_twice(&f, true);
+    fleet_judge(&f);
+}
+
+/* The old sockets stay open until long after the node is back, as until their keep alive runs out. */
+static void presence_with_half_open_sockets(struct stage *s)
+{
+    struct fleet f;
+    fleet_init(&f, s);
+    fleet_leave_twice(&f, false);
+    stage_run(s, 5000);
+    fleet_close_old(&f);
     fleet_judge(&f);
 }
 
@@ -253,18 +294,51 @@ static void presence_after_a_cut_and_a_restart(struct stage *s)
     fleet_judge(&f);
 }
 
-/* The cut ends around the time at which the sides take each other for dead. Each may then leave the wills to
- * the other, and only a persistent subscriber is promised the messages of a node that counts as dead. */
+/* The cut ends around the time at which the sides take each other for dead. The links then drop their
+ * frames, and the keepers have not published their copies yet. */
 static void presence_of_devices_that_leave_during_a_cut(struct stage *s)
 {
     struct fleet f;
     fleet_init(&f, s);
-    for (struct device *d = f.devices; d < f.devices + DEVICES; d++)
-        d->watchers[1] = d->watchers[0];
     home_cut(s);
     stage_run(s, ms_between(s, 0, 2000));
     fleet_close_old(&f);
     stage_run(s, ms_between(s, 3000, 7000));
+    fleet_judge(&f);
+}
+
+/* The old connections end only after the cut. */
+static void presence_after_a_cut_with_open_sockets(struct stage *s)
+{
+    struct fleet f;
+    fleet_init(&f, s);
+    home_cut(s);
+    fleet_move(&f);
+    fleet_run(&f, ms_between(s, 0, 12000));
+    world_heal(s->world);
+    fleet_run(&f, ms_between(s, 0, 5000));
+    fleet_close_old(&f);
+    fleet_judge(&f);
+}
+
+/* A clean start does not wait for a leader, so the stored session keeps its will. */
+static void presence_after_a_clean_start_without_a_leader(struct stage *s)
+{
+    struct fleet f;
+    fleet_init(&f, s);
+    if (world_chance(s->world, 50))
+        home_cut(s);
+    else
+        world_stall(s->world, HOME, ms_between(s, 1000, 15000));
+    for (uint32_t i = 0; i < DEVICES; i++) {
+        f.devices[i].moved->is_local = f.devices[i].is_on = true;
+        actor_connect_begin(f.devices[i].moved, i % 2, true);
+    }
+    for (struct device *d = f.devices; d < f.devices + DEVICES; d++)
+        if (stage_until(s, actor_is_online, d->moved, 10000, "a clean start"))
+            actor_publish(d->moved, d->topic, 1, 1);
+    fleet_run(&f, ms_between(s, 0, 15000));
+    fleet_close_old(&f);
     fleet_judge(&f);
 }
 
@@ -341,6 +415,10 @@ static const struct scenario scenarios[] = {
     {"presence_after_a_takeover", presence_after_a_takeover, 3},
     {"presence_of_devices_that_are_gone_again", presence_of_devices_that_are_gone_again, 3},
     {"presence_after_an_old_connect", presence_after_an_old_connect, 3},
+    {"presence_with_half_open_sockets", presence_with_half_open_sockets, 3},
+    {"presence_after_a_cut_with_open_sockets", presence_after_a_cut_with_open_sockets, 3},
+    {"presence_after_a_clean_start_without_a_leader", presence_after_a_clean_start_without_a_leader, 3},
+    {"a_stalled_node_gets_the_wills_it_missed", a_stalled_node_gets_the_wills_it_missed, 3},
     {"a_node_alone_publishes_wills", a_node_alone_publishes_wills, 3},
     {"a_will_follows_qos_2", a_will_follows_qos_2, 1},
 };

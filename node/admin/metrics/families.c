@@ -224,6 +224,8 @@ const struct family families[] = {
      "Retained messages told between nodes."},
     {"cluster.digests.failed", "covey_cluster_digests_failed_total", NULL, 0,
      "Comparisons of routes that found a difference."},
+    {"cluster.links.gaps", "covey_cluster_links_gaps_total", NULL, 0,
+     "Times that clean sessions may have missed messages, because a running node counted as dead."},
     {"cluster.links.reset", "covey_cluster_links_reset_total", NULL, 0, "Links that had to be made anew."},
     {"cluster.partitions", "covey_cluster_partitions_total", NULL, 0,
      "Nodes that came back from another side."},

@@ -2,6 +2,7 @@
 #include "node/core/roam/inquiry.h"
 
 #include "node/core/conn.h"
+#include "node/core/roam/missed_will.h"
 #include "node/core/roam/peer_query.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
@@ -143,6 +144,8 @@ void inquiry_on_answer(struct shard *sh, void *mail)
         session_settle(container_of(q, struct inquiry, query)->session, CLIENT_IS_BACK);
     else if (q)
         inquiry_visit(sh, q);
+    else
+        missed_will_on_answer(sh, m);
     free(m);
 }
 

@@ -6,6 +6,8 @@
 #include "node/core/partition/stream/sender.h"
 #include "node/core/roam/claim_tell.h"
 #include "node/core/roam/forward.h"
+#include "node/core/roam/leader_notice.h"
+#include "node/core/roam/missed_will.h"
 #include "node/core/roam/peer_query.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -70,8 +72,9 @@ static void notice_store(struct shard *sh, struct notice *n)
                 bytes_of(n->value, NOTICE_HEAD_BYTES + n->query.client_id.n));
 }
 
-static void notice_delete(struct shard *sh, struct notice *n)
+static void notice_delete(struct shard *sh, struct peer_query *q)
 {
+    struct notice *n = notice_of(q);
     persist_del(sh, STORE_META, bytes_of(n->key, sizeof n->key));
     sh->notices.bytes -= notice_size(n->query.client_id);
     peer_query_del(&sh->notices.queries, &n->query);
@@ -94,10 +97,9 @@ void notices_fini(struct shard *sh)
 
 /* ---- until the report is delivered ---- */
 
-/* Gives up the oldest notices, which wait for a member that stays away. False: all are pending. */
-static bool notices_make_room(struct shard *sh)
+bool notices_make_room(struct shard *sh, struct notices *all,
+                       void (*drop)(struct shard *sh, struct peer_query *q))
 {
-    struct notices *all = &sh->notices;
     while (all->bytes > NOTICES_BYTES_MAX / sh->node->conf.shards) {
         struct list *oldest = list_is_empty(&all->queries.unsent) ? &all->queries.sent : &all->queries.unsent;
         if (!all->was_full)
@@ -106,35 +108,48 @@ static bool notices_make_room(struct shard *sh)
         all->was_full = true;
         if (list_is_empty(oldest))
             return false;
-        notice_delete(sh, notice_at(oldest->next));
+        drop(sh, container_of(oldest->next, struct peer_query, link));
     }
     return true;
 }
 
-void notice_begin(const struct session *s)
+static void notice_open(struct shard *sh, struct bytes client_id, uint64_t claim, bool follows_notice)
 {
-    struct shard *sh = s->shard;
-    if (s->partition || !sh->partitions || !peers_members(&sh->node->peers) || !notices_make_room(sh))
+    if (!sh->partitions || !peers_members(&sh->node->peers) ||
+        !notices_make_room(sh, &sh->notices, notice_delete))
         return;
     const uint64_t stamp = hlc_now(&sh->node->hlc, sh->wall_ms);
-    struct notice *n = notice_of(peer_query_find(sh, &sh->notices.queries, session_id(s)));
+    struct notice *n = notice_of(peer_query_find(sh, &sh->notices.queries, client_id));
     const bool was_pending = n && !n->is_delivered;
     if (!n)
-        n = notice_new(sh, session_id(s), stamp);
+        n = notice_new(sh, client_id, stamp);
     if (!was_pending) {
         n->source_number = sh->partitions->local.number;
         n->link_changes = shard_link_changes(sh);
     }
     n->query.stamp = stamp;
     n->query.open = 0;
-    n->claim = s->stamp > n->claim ? s->stamp : n->claim;
+    n->claim = claim > n->claim ? claim : n->claim;
     n->since_ms = sh->now_ms;
     n->is_new = true;
     n->is_delivered = false;
-    n->follows_notice = s->was_reported_gone;
+    n->follows_notice = follows_notice;
     list_del(&n->query.link);
     list_push(&sh->notices.pending, &n->query.link);
     notice_store(sh, n);
+}
+
+void notice_begin(const struct session *s)
+{
+    if (s->partition)
+        leader_notice_begin(s);
+    else
+        notice_open(s->shard, session_id(s), s->stamp, s->was_reported_gone);
+}
+
+void notice_begin_for(struct shard *sh, struct bytes client_id)
+{
+    notice_open(sh, client_id, 0, false);
 }
 
 bool notice_is_pending(const struct shard *sh, struct bytes client_id)
@@ -147,7 +162,7 @@ static void notice_visit(struct shard *sh, struct peer_query *q)
 {
     notice_of(q)->forwarded &= peers_get(&sh->node->peers.live); /* the frames for a dead peer are dropped */
     if (!q->open)
-        notice_delete(sh, notice_of(q));
+        notice_delete(sh, q);
 }
 
 /* Where disks or links are always slow, each will is late. A client that connects again at once would be
@@ -204,6 +219,7 @@ void notice_on_answer(struct shard *sh, void *mail)
     struct query_mail *m = mail;
     struct notice *n = notice_of(peer_query_on_answer(sh, &sh->notices.queries, m));
     if (n) {
+        missed_will_on_noted(sh, m);
         if (n->forwarded & m->peers && sh->now_ms >= n->since_ms + SLOW_LINK_MS)
             notice_send(sh, n);
         n->forwarded &= ~m->peers;
@@ -256,7 +272,8 @@ void notice_on_arrival(struct shard *sh, void *mail)
 {
     struct query_mail *m = mail;
     struct session *s = connected_session_find(sh, bytes_of(m->id, m->id_n));
-    if (s && connected_since_ms(s) < hlc_ms(m->stamp))
+    if (s && connected_since_ms(s) < hlc_ms(m->stamp) &&
+        (m->what == RPC_WILL_PUBLISHED || s->conn->has_bypassed_leader))
         notice_disconnect(s);
     free(m);
 }

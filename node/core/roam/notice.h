@@ -15,6 +15,8 @@
 #include "proto/base/err.h"
 
 struct node;
+struct notices;
+struct peer_query;
 struct session;
 struct shard;
 
@@ -25,9 +27,15 @@ MUST_USE enum err notices_load(struct node *n);
 void notices_tick(struct shard *sh);
 /* At the end of a turn: sends the notices whose reports are delivered. */
 void notices_step(struct shard *sh);
+/* Drops the oldest notices, which wait for a member that stays away. False: all are pending. */
+bool notices_make_room(struct shard *sh, struct notices *all,
+                       void (*drop)(struct shard *sh, struct peer_query *q));
 
-/* To be called just before the report. Does nothing for a replicated session, or without other members. */
+/* To be called just before the report. Does nothing without other members. A replicated session gets the
+ * notice of leader_notice.h. */
 void notice_begin(const struct session *s);
+/* The same for a local session that has ended. */
+void notice_begin_for(struct shard *sh, struct bytes client_id);
 /* Whether a report about this client is on its way. The node keeps the client id meanwhile, so that the next
  * CONNECT waits. */
 bool notice_is_pending(const struct shard *sh, struct bytes client_id);

@@ -3,7 +3,7 @@
 #define COVEY_CORE_ROAM_PEER_QUERY_H
 
 /* A request about one client id to all other members, repeated after each change of a link until they have
- * answered. inquiry.h and notice.h are its two uses. The cluster thread carries it to the id's home shard at
+ * answered. Inquiries and notices use it. The cluster thread carries it to the id's home shard at
  * each peer (node/mesh/will_queries.c). */
 
 #include "node/core/roam/state.h"
@@ -25,6 +25,7 @@ struct query_mail {
     uint64_t peers; /* its receivers, or its sender; a bit each */
     uint64_t stamp;
     enum rpc_will_what what;
+    uint32_t last_gap; /* peers_link_changes() after the sender's link last dropped frames; 0: it has not */
     uint32_t id_n;
     uint8_t id[];
 };

@@ -3,7 +3,7 @@
 #define COVEY_CORE_ROAM_STATE_H
 
 /* What a shard keeps of this folder, and the node of the others (struct roster_entry). What each is for
- * stands in claim.h, handoff.h, inquiry.h, notice.h, peer_query.h and roster.h. */
+ * stands in claim.h, handoff.h, inquiry.h, missed_will.h, notice.h, peer_query.h and roster.h. */
 
 #include "cluster/core/member.h"
 #include "node/core/roam/peers.h"
@@ -41,6 +41,12 @@ struct notices {
     struct list pending; /* whose reports are not delivered yet, oldest first */
     uint64_t bytes;
     bool was_full; /* and that was logged */
+};
+
+struct missed_wills {
+    struct peer_queries queries;
+    struct list by_age;
+    uint64_t bytes;
 };
 
 struct roster_entry {

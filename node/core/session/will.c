@@ -9,6 +9,7 @@
 #include "node/core/publication_route.h"
 #include "node/core/roam/handoff.h"
 #include "node/core/roam/inquiry.h"
+#include "node/core/roam/missed_will.h"
 #include "node/core/roam/notice.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session_record.h"
@@ -91,10 +92,14 @@ void will_route(struct session *s, const struct message_in *m, uint64_t origin)
     struct publication p = {.m = *m, .by = s, .origin = origin, .client_hash = share_client_hash(s)};
     const struct match *match = subs_match(&sh->subs, p.m.topic, &verdict);
     CHECK(match != NULL); /* checked at CONNECT, or after a change */
+    const bool is_delayed = match->special == TOPIC_DELAYED;
+    const uint32_t link_changes = peers_link_changes(&sh->node->peers);
     COUNT(sh, WILL_PUBLISHED);
     notice_begin(s);
     handoffs_hold_mail(s);
     publication_route(sh, &p, match); /* [MQTT-3.1.2-15] */
+    if (!s->partition && !is_delayed && !p.failed && notice_is_pending(sh, session_id(s)))
+        missed_will_keep(s, publication_msg(sh, &p), link_changes);
     publication_fini(sh, &p);
 }
 
@@ -149,11 +154,19 @@ void will_publish_for(struct shard *sh, void *arg)
         if ((!here || here->stamp < r.stamp) && !connection_is_replaced(sh, r.client_id, r.stamp)) {
             TELL(sh, connection_lost, .session = s);
             will_publish(s);
+            missed_will_forget(sh, r.client_id); /* the dead node has the will itself */
         }
         session_free(s);
         record_session_fini(&r);
     }
     free(note);
+}
+
+/* What a client has published while the other node did not hear this one may arrive after that node's report.
+ */
+static bool may_have_published_since(const struct conn *c, uint64_t since_ms)
+{
+    return c && c->recv_packets > 1 && c->rx_ms >= since_ms;
 }
 
 void will_is_over(struct shard *sh, void *arg)
@@ -162,10 +175,12 @@ void will_is_over(struct shard *sh, void *arg)
     struct record_session r;
     if (note_read(sh, &r, note)) {
         struct session *s = session_find(sh, r.client_id);
+        missed_will_forget(sh, r.client_id);
         /* A connection that has just ended may have published after the other node's report. */
         if (s && s->will && s->stamp <= r.stamp && !(s->is_in_doubt && inquiry_subject(s))) {
             s->will->is_told = false; /* who says so knows it */
-            will_drop(s);
+            if (!may_have_published_since(s->conn, note->unheard_ms))
+                will_drop(s);
             if (s->conn)
                 notice_disconnect(s);
             else

@@ -32,7 +32,8 @@ void will_tell(struct session *s);
 
 /* Between shards and the cluster thread, MAIL_WILL and MAIL_CALL; free(). */
 struct will_note {
-    bool is_gone; /* there is none any more: of the record only client id and stamp */
+    uint64_t unheard_ms; /* for will_is_over(): since when the other node has not heard this one */
+    bool is_gone;        /* there is none any more: of the record only client id and stamp */
     uint32_t n;
     uint8_t record[]; /* struct record_session */
 };

@@ -143,9 +143,10 @@ static void refuse(struct edge *e)
     connect_refuse(e->conn, RC_SERVER_UNAVAILABLE, no_leader);
 }
 
-static void go_local(struct edge *e)
+static void go_local(struct edge *e, bool has_leader_answered)
 {
     struct conn *c = conn_release(e);
+    c->has_bypassed_leader = !has_leader_answered;
     conn_pace(c);
     connect_local(c, e->connect, e->connect_n, e->stamp);
     edge_free(e);
@@ -200,7 +201,8 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
     struct bytes id = k->client_id.n ? k->client_id : assigned_id;
     const bool has_prefix = !c->settings->has_tenants && client_id_is_reservable(id);
     const uint32_t partition = (has_prefix ? node_former_partition : node_partition)(sh->node, id);
-    if (is_served_here(sh, partition, intent))
+    c->has_bypassed_leader = is_served_here(sh, partition, intent);
+    if (c->has_bypassed_leader)
         return false;
     struct hello_decided decided = {.connection = (shard_random(sh) ^ sh->node->tag) | 1,
                                     .edge = sh->partitions->links[LINK_SELF].member,
@@ -339,7 +341,7 @@ static void on_named(struct edge *e, const struct shard_message *m)
     struct connect k = connect_of(e);
     enum connect_intent intent = intent_of(e->conn, &k);
     if (intent != INTENT_OPEN && !m->named.has_session) {
-        go_local(e);
+        go_local(e, true);
         return;
     }
     const struct session *local = session_find(e->shard, session_id(e->proxy));
@@ -435,7 +437,7 @@ void edge_on_message(struct shard *sh, const struct shard_message *m)
         tunnel_lose(e);
         edge_verify(e, m->verify.verifier);
     } else if (m->kind == MESSAGE_DISCARDED && e->state == EDGE_DISCARDING) {
-        go_local(e);
+        go_local(e, true);
     } else if (m->kind == MESSAGE_PACKETS && e->state >= EDGE_OPENING) {
         on_packets(e, m);
     } else if (m->kind == MESSAGE_CLOSE && e->state != EDGE_ASKING) {
@@ -475,7 +477,7 @@ static void on_deadline(struct edge *e)
     }
     struct connect k = connect_of(e);
     if (intent_of(e->conn, &k) == INTENT_DISCARD)
-        go_local(e);
+        go_local(e, false);
     else
         refuse(e);
 }
@@ -488,7 +490,7 @@ static bool outage_apply(struct edge *e)
         return false;
     if (!is_served_here(e->shard, e->partition, intent_of(e->conn, &k)))
         return true;
-    go_local(e);
+    go_local(e, false);
     return false;
 }
 

@@ -14,6 +14,7 @@
 #include "node/core/partition/slices.h"
 #include "node/core/partition/tunnel/hello.h"
 #include "node/core/partition/stream/sender.h"
+#include "node/core/roam/leader_notice.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -185,21 +186,58 @@ static void on_close_stored(struct shard *sh, void *tunnel, enum reason code)
     tunnel_drop(t);
 }
 
-static void on_discard_stored(struct shard *sh, void *tunnel, enum reason code)
-{
-    struct tunnel *t = tunnel;
-    (void)code;
-    if (t->end.id)
-        SEND(sh, &t->end, discarded, 0);
-    tunnel_drop(t);
-}
-
-void tunnel_finish(struct tunnel *t, enum message_kind kind)
+static void tunnel_await_commit(struct tunnel *t, struct pending *then)
 {
     CHECK(!t->is_closing && !t->conn.session); /* the end of the connection is in the next batch */
     t->is_closing = true;
-    persist_wait(&t->partition->persist,
-                 pending_new_call(kind == MESSAGE_CLOSE ? on_close_stored : on_discard_stored, on_drop, t));
+    persist_wait(&t->partition->persist, then);
+}
+
+void tunnel_finish(struct tunnel *t)
+{
+    tunnel_await_commit(t, pending_new_call(on_close_stored, on_drop, t));
+}
+
+struct discard_answer {
+    struct tunnel *tunnel; /* until the commit */
+    struct endpoint edge;  /* from then on; it is in no table */
+    uint64_t generation;   /* of the link to the edge */
+    uint32_t client_id_n;
+    uint8_t client_id[];
+};
+
+static void discard_answer_send(struct shard *sh, void *answer)
+{
+    struct discard_answer *a = answer;
+    if (a->edge.id && a->generation == sh->partitions->links[a->edge.peer].generation)
+        SEND(sh, &a->edge, discarded, 0);
+    free(a);
+}
+
+static void on_discard_drop(void *answer)
+{
+    tunnel_drop(((struct discard_answer *)answer)->tunnel);
+    free(answer);
+}
+
+/* The clean session's messages take other streams than the old will, and could overtake it. If the will takes
+ * too long, the edge goes on without the answer. */
+static void on_discard_stored(struct shard *sh, void *answer, enum reason code)
+{
+    struct discard_answer *a = answer;
+    const struct endpoint *end = &a->tunnel->end;
+    (void)code;
+    a->edge = (struct endpoint){.id = end->id, .peer = end->peer, .to = end->to};
+    tunnel_drop(a->tunnel);
+    leader_notice_await(sh, bytes_of(a->client_id, a->client_id_n), discard_answer_send, a);
+}
+
+void tunnel_finish_discard(struct tunnel *t, struct bytes client_id)
+{
+    struct discard_answer *a = mem_alloc(sizeof *a + client_id.n);
+    *a = (struct discard_answer){.tunnel = t, .generation = t->generation, .client_id_n = client_id.n};
+    bytes_put(a->client_id, client_id);
+    tunnel_await_commit(t, pending_new_call(on_discard_stored, on_discard_drop, a));
 }
 
 /* ---- from the client ---- */
@@ -378,7 +416,7 @@ void tunnel_on_dirty(struct tunnel *t)
     if (t->partition->failure != OK)
         return;
     if (c->state == CONN_CLOSING)
-        tunnel_finish(t, MESSAGE_CLOSE);
+        tunnel_finish(t);
     else if (!c->out_held)
         out_flush(t);
     tunnel_busy_update(t);

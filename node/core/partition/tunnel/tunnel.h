@@ -37,7 +37,9 @@ bool tunnels_are_drained(const struct partition *p);
 
 /* For tunnel_open.c. */
 void tunnel_drop(struct tunnel *t);
-/* Sends MESSAGE_CLOSE or MESSAGE_DISCARDED after the next commit, and then frees the tunnel. */
-void tunnel_finish(struct tunnel *t, enum message_kind kind);
+/* Sends MESSAGE_CLOSE after the next commit, and then frees the tunnel. */
+void tunnel_finish(struct tunnel *t);
+/* The same with MESSAGE_DISCARDED, which also waits until the old connection's will is delivered. */
+void tunnel_finish_discard(struct tunnel *t, struct bytes client_id);
 
 #endif

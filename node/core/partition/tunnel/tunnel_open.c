@@ -89,7 +89,7 @@ static void reopen(struct tunnel *t, struct session *s, const struct hello *hell
         conn_suspend(c);
         c->end = is_taken_over ? CONN_END_TAKEN_OVER : CONN_END_LOST;
         t->close_code = is_taken_over ? RC_SESSION_TAKEN_OVER : RC_UNSPECIFIED_ERROR;
-        tunnel_finish(t, MESSAGE_CLOSE);
+        tunnel_finish(t);
         return;
     }
     if (s->conn)
@@ -118,7 +118,7 @@ static void discard(struct tunnel *t, struct hello *hello)
     if (!connect_discard(&t->conn, &hello->connect))
         return;
     conn_suspend(&t->conn);
-    tunnel_finish(t, MESSAGE_DISCARDED);
+    tunnel_finish_discard(t, hello->client_id);
 }
 
 /* Only the edge has the password. One of an earlier release cannot check it, so the session waits for a login

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_ROAM_MISSED_WILL_H
+#define COVEY_CORE_ROAM_MISSED_WILL_H
+
+/* A link drops its frames when one of its nodes takes the other for dead. If the link is back before the
+ * keeper has published its copy of a will, the clean subscribers behind it get neither the will nor the copy.
+ *
+ * So a node keeps a published will in memory until each member has confirmed its notice (notice.h), for a
+ * minute at most. It sends the will again to a member whose link has dropped frames meanwhile. Like any late
+ * will, that one follows an inquiry, and has a notice. */
+
+#include "proto/base/bytes.h"
+
+struct msg;
+struct query_mail;
+struct session;
+struct shard;
+
+void missed_wills_init(struct shard *sh);
+void missed_wills_fini(struct shard *sh);
+void missed_wills_tick(struct shard *sh);
+
+/* Keeps a reference of a local session's will. link_changes: peers_link_changes() before it was routed. */
+void missed_will_keep(const struct session *s, struct msg *will, uint32_t link_changes);
+/* The will of this client is not to be sent again. */
+void missed_will_forget(struct shard *sh, struct bytes client_id);
+
+/* A member has confirmed a notice, or has answered an inquiry. */
+void missed_will_on_noted(struct shard *sh, const struct query_mail *answer);
+void missed_will_on_answer(struct shard *sh, const struct query_mail *answer);
+
+#endif
