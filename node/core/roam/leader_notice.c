@@ -75,7 +75,7 @@ static bool report_is_delivered(const struct shard *sh, const struct leader_noti
     if (!p || n->query.stamp)
         return true;
     for (uint32_t link = 0; link < LINKS; link++)
-        if ((link == LINK_SELF || sh->partitions->links[link].state != PEER_LINK_DEAD) &&
+        if (sh->partitions->links[link].state != PEER_LINK_DEAD &&
             source_has_older(&p->source, DESTINATION_NODE + link, n->reported_ms))
             return false;
     return source_has_delivered(&p->source, n->reported_ms);

@@ -21,7 +21,8 @@ enum {
 struct missed_will {
     struct peer_query query; /* the inquiry; it runs while `missed` has a peer */
     struct list age_link;
-    struct msg *msg;
+    struct msg **msgs;
+    uint32_t msgs_n;
     uint64_t published_ms, asked_ms;
     uint64_t unconfirmed, missed; /* peers, a bit each */
     uint32_t link_changes;        /* when the will was published */
@@ -34,17 +35,16 @@ static struct missed_will *missed_will_find(const struct shard *sh, struct bytes
     return q ? container_of(q, struct missed_will, query) : NULL;
 }
 
-static size_t missed_will_size(const struct missed_will *w)
-{
-    return sizeof *w + w->query.client_id.n + msg_size(w->msg);
-}
-
 static void missed_will_free(struct shard *sh, struct missed_will *w)
 {
-    sh->missed_wills.bytes -= missed_will_size(w);
+    sh->missed_wills.bytes -= sizeof *w + w->query.client_id.n;
     peer_query_del(&sh->missed_wills.queries, &w->query);
     list_del(&w->age_link);
-    msg_unref(w->msg);
+    for (uint32_t i = 0; i < w->msgs_n; i++) {
+        sh->missed_wills.bytes -= msg_size(w->msgs[i]);
+        msg_unref(w->msgs[i]);
+    }
+    free(w->msgs);
     free(w);
 }
 
@@ -68,24 +68,49 @@ void missed_will_forget(struct shard *sh, struct bytes client_id)
         missed_will_free(sh, w);
 }
 
-void missed_will_keep(const struct session *s, struct msg *will, uint32_t link_changes)
+static bool missed_wills_are_full(const struct shard *sh)
+{
+    return sh->missed_wills.bytes > MISSED_WILLS_BYTES_MAX / sh->node->conf.shards;
+}
+
+void missed_will_begin(const struct session *s)
 {
     struct shard *sh = s->shard;
     struct missed_wills *all = &sh->missed_wills;
     const struct bytes id = session_id(s);
-    missed_will_forget(sh, id);
-    if (!will || all->bytes > MISSED_WILLS_BYTES_MAX / sh->node->conf.shards)
+    const uint64_t members = peers_members(&sh->node->peers);
+    struct missed_will *w = missed_will_find(sh, id);
+    if (w && w->query.stamp == s->stamp) { /* the will follows the event */
+        w->unconfirmed = members;
         return;
-    struct missed_will *w = mem_alloc(sizeof *w + id.n);
-    *w = (struct missed_will){.msg = msg_ref(will),
-                              .published_ms = sh->now_ms,
-                              .unconfirmed = peers_members(&sh->node->peers),
-                              .link_changes = link_changes};
+    }
+    if (w)
+        missed_will_free(sh, w);
+    if (!members || missed_wills_are_full(sh))
+        return;
+    w = mem_alloc(sizeof *w + id.n);
+    *w = (struct missed_will){.published_ms = sh->now_ms,
+                              .unconfirmed = members,
+                              .link_changes = peers_link_changes(&sh->node->peers)};
     bytes_put(w->id, id);
     peer_query_add(sh, &all->queries, &w->query, bytes_of(w->id, id.n));
     w->query.stamp = s->stamp;
     list_push(&all->by_age, &w->age_link);
-    all->bytes += missed_will_size(w);
+    all->bytes += sizeof *w + id.n;
+}
+
+void missed_will_keep(struct shard *sh, struct bytes client_id, struct publication *p)
+{
+    struct missed_will *w = missed_will_find(sh, client_id);
+    if (!w || p->failed || missed_wills_are_full(sh))
+        return;
+    enum topic_verdict verdict;
+    const struct match *match = subs_match(&sh->subs, p->m.topic, &verdict);
+    if (!match || match->special == TOPIC_DELAYED || !publication_msg(sh, p))
+        return;
+    w->msgs = mem_realloc(w->msgs, (w->msgs_n + 1) * sizeof(struct msg *));
+    w->msgs[w->msgs_n++] = msg_ref(p->msg);
+    sh->missed_wills.bytes += msg_size(p->msg);
 }
 
 void missed_will_on_noted(struct shard *sh, const struct query_mail *answer)
@@ -94,7 +119,7 @@ void missed_will_on_noted(struct shard *sh, const struct query_mail *answer)
     if (!w || !(w->unconfirmed & answer->peers))
         return;
     w->unconfirmed &= ~answer->peers;
-    if (answer->last_gap > w->link_changes) {
+    if (w->msgs_n && answer->last_gap > w->link_changes) {
         w->missed |= answer->peers;
         w->asked_ms = sh->now_ms;
         peer_query_start(sh, &sh->missed_wills.queries, &w->query);
@@ -106,15 +131,18 @@ void missed_will_on_noted(struct shard *sh, const struct query_mail *answer)
 /* A forwarded message reaches only the peer's local sessions, and changes no retained message. */
 static void missed_will_send(struct shard *sh, struct missed_will *w)
 {
-    if (connected_session_find(sh, w->query.client_id) || msg_is_expired(w->msg, sh->wall_ms)) {
+    if (connected_session_find(sh, w->query.client_id)) {
         missed_will_free(sh, w);
         return;
     }
-    struct publication p = publication_of_msg(w->msg, sh->wall_ms);
-    p.id_age = w->msg->id_age;
     notice_begin_for(sh, w->query.client_id);
-    forward_publish(sh, &p, w->missed);
-    publication_fini(sh, &p);
+    for (uint32_t i = 0; i < w->msgs_n; i++) {
+        if (msg_is_expired(w->msgs[i], sh->wall_ms))
+            continue;
+        struct publication p = publication_of_queued(w->msgs[i], sh->wall_ms);
+        forward_publish(sh, &p, w->missed);
+        publication_fini(sh, &p);
+    }
     w->missed = w->query.open = 0;
     list_del(&w->query.link);
     if (!w->unconfirmed)

@@ -7,11 +7,12 @@
  *
  * So a node keeps a published will in memory until each member has confirmed its notice (notice.h), for a
  * minute at most. It sends the will again to a member whose link has dropped frames meanwhile. Like any late
- * will, that one follows an inquiry, and has a notice. */
+ * will, that one follows an inquiry, and has a notice. What rules republish from the will, or from the
+ * disconnect event, goes with it. */
 
 #include "proto/base/bytes.h"
 
-struct msg;
+struct publication;
 struct query_mail;
 struct session;
 struct shard;
@@ -20,8 +21,10 @@ void missed_wills_init(struct shard *sh);
 void missed_wills_fini(struct shard *sh);
 void missed_wills_tick(struct shard *sh);
 
-/* Keeps a reference of a local session's will. link_changes: peers_link_changes() before it was routed. */
-void missed_will_keep(const struct session *s, struct msg *will, uint32_t link_changes);
+/* The end of this local session's connection is about to be reported. */
+void missed_will_begin(const struct session *s);
+/* Keeps a message of that report, which has just been routed. Does nothing if no report has begun. */
+void missed_will_keep(struct shard *sh, struct bytes client_id, struct publication *p);
 /* The will of this client is not to be sent again. */
 void missed_will_forget(struct shard *sh, struct bytes client_id);
 

@@ -141,10 +141,12 @@ static void notice_open(struct shard *sh, struct bytes client_id, uint64_t claim
 
 void notice_begin(const struct session *s)
 {
-    if (s->partition)
+    if (s->partition) {
         leader_notice_begin(s);
-    else
-        notice_open(s->shard, session_id(s), s->stamp, s->was_reported_gone);
+        return;
+    }
+    missed_will_begin(s);
+    notice_open(s->shard, session_id(s), s->stamp, s->was_reported_gone);
 }
 
 void notice_begin_for(struct shard *sh, struct bytes client_id)

@@ -92,14 +92,12 @@ void will_route(struct session *s, const struct message_in *m, uint64_t origin)
     struct publication p = {.m = *m, .by = s, .origin = origin, .client_hash = share_client_hash(s)};
     const struct match *match = subs_match(&sh->subs, p.m.topic, &verdict);
     CHECK(match != NULL); /* checked at CONNECT, or after a change */
-    const bool is_delayed = match->special == TOPIC_DELAYED;
-    const uint32_t link_changes = peers_link_changes(&sh->node->peers);
     COUNT(sh, WILL_PUBLISHED);
     notice_begin(s);
     handoffs_hold_mail(s);
     publication_route(sh, &p, match); /* [MQTT-3.1.2-15] */
-    if (!s->partition && !is_delayed && !p.failed && notice_is_pending(sh, session_id(s)))
-        missed_will_keep(s, publication_msg(sh, &p), link_changes);
+    if (!s->partition)
+        missed_will_keep(sh, session_id(s), &p);
     publication_fini(sh, &p);
 }
 

@@ -135,6 +135,7 @@ static struct effect *effect_new(struct dispatch *w, struct rule *rule, uint32_t
         uint8_t *copy = arena_alloc(&w->engine->arena, w->tenant_mount.n); /* the session may end first */
         f->tenant_mount = bytes_keep(&copy, w->tenant_mount);
     }
+    f->gone_client = bytes_of(NULL, 0);
     f->hops = w->hops + 1;
     f->is_from_event = w->is_from_event;
     return f;

@@ -23,6 +23,7 @@ struct effect {
     struct message_in m;       /* RULE_ACTION_REPUBLISH */
     struct bytes text;         /* a line of JSON for the console, or the request for a connector */
     struct bytes tenant_mount; /* a republish must stay inside it; may be empty */
+    struct bytes gone_client;  /* the id of the client whose will or disconnect led here; may be empty */
     uint32_t hops;             /* number of rules in the chain that led here, this one included */
     bool is_from_event;        /* triggered by an event, so no publisher waits for the effect */
 };

@@ -10,6 +10,7 @@
 #include "node/core/publication_tenant.h"
 #include "node/core/refusals.h"
 #include "node/core/retain/delayed_topic.h"
+#include "node/core/roam/missed_will.h"
 #include "node/core/shard_i.h"
 #include "node/rules/engine/action.h"
 #include "proto/base/mem.h"
@@ -93,6 +94,8 @@ static bool republish(struct shard *sh, struct publication *trigger, const struc
         publication_deliver(sh, &p, match);
     else if (ok)
         publication_route(sh, &p, match);
+    if (unlikely(f->gone_client.n) && ok)
+        missed_will_keep(sh, f->gone_client, &p);
     /* An outage passes, so the trigger is refused, and its publisher sends it again. */
     if (unlikely(p.failed == RC_UNSPECIFIED_ERROR) && p.pending) {
         trigger->failed = p.failed;

@@ -127,6 +127,14 @@ static void on_disconnected(struct shard *sh, const struct told_disconnected *t)
     *t->is_reported = true;
 }
 
+static void emit_disconnected(struct shard *sh, struct event_fields *f, const struct session *s)
+{
+    struct effect **added = rules_engine(sh)->last;
+    emit(sh, ON_CLIENT_DISCONNECTED, f, 0);
+    if (!s->partition)
+        rules_effects_mark(rules_engine(sh), *added, session_id(s));
+}
+
 static void on_departed(struct shard *sh, const struct told_departed *t)
 {
     struct event_fields f = session_event_begin(sh, ON_CLIENT_DISCONNECTED, t->session);
@@ -136,7 +144,7 @@ static void on_departed(struct shard *sh, const struct told_departed *t)
     add_text(&f, "reason", conn_end_word((enum conn_end)t->conn->end));
     fields_add(&f, "connected_at", value_int((int64_t)own_time_shown(sh->node, t->connected_ms)));
     fields_add(&f, "disconnected_at", value_int((int64_t)own_time_clock(sh)));
-    emit(sh, ON_CLIENT_DISCONNECTED, &f, 0);
+    emit_disconnected(sh, &f, t->session);
 }
 
 static void on_connection_lost(struct shard *sh, const struct told_connection_lost *t)
@@ -147,7 +155,7 @@ static void on_connection_lost(struct shard *sh, const struct told_connection_lo
     add_protocol(&f, t->session->version);
     add_text(&f, "reason", CONN_LOST_WORD);
     fields_add(&f, "disconnected_at", value_int((int64_t)own_time_clock(sh)));
-    emit(sh, ON_CLIENT_DISCONNECTED, &f, 0);
+    emit_disconnected(sh, &f, t->session);
 }
 
 static void on_session_ended(struct shard *sh, const struct told_session_ended *t)

@@ -88,6 +88,16 @@ void rules_open(struct shard *sh)
     points_on_turn(sh, FEATURE_RULES, on_turn);
 }
 
+void rules_effects_mark(struct engine *e, struct effect *first, struct bytes gone_client)
+{
+    if (!first)
+        return;
+    uint8_t *copy = arena_alloc(&e->arena, gone_client.n);
+    bytes_put(copy, gone_client);
+    for (struct effect *f = first; f; f = f->next)
+        f->gone_client = bytes_of(copy, gone_client.n);
+}
+
 struct event_client rules_client(const struct session *s, const struct conn *c)
 {
     struct event_client who = {.port = 0};
@@ -167,7 +177,12 @@ static void on_watched(struct shard *sh, const struct told_watched *t)
         m.from.id = e->now->rule->id;
     if (!e->is_open)
         engine_begin(e);
+    struct effect **added = e->last;
     engine_message(e, &m, t->match->watched, t->match->watched_n, own_time_clock(sh), shard_random(sh));
+    if (unlikely(!p->conn) && p->by && !p->by->partition)
+        rules_effects_mark(e, *added, session_id(p->by));
+    else if (unlikely(e->now) && e->now->gone_client.n)
+        rules_effects_mark(e, *added, e->now->gone_client);
     if (!e->now)
         rules_run(sh, p);
     free(attrs);

@@ -29,6 +29,8 @@ void rules_effect_run(struct shard *sh, struct publication *trigger, const struc
 void rules_open(struct shard *sh);
 /* Registers for exactly the events in the bit set `events` (shard_events.c). */
 void rules_listen(struct shard *sh, uint32_t events);
+/* Marks the queued effects from `first` on, which may be NULL, for node/core/roam/missed_will.h. */
+void rules_effects_mark(struct engine *e, struct effect *first, struct bytes gone_client);
 /* Carries out all queued effects and calls engine_end(). `trigger` is the message that waits for them, or
  * NULL. */
 void rules_run(struct shard *sh, struct publication *trigger);
