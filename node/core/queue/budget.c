@@ -2,6 +2,7 @@
 #include "node/core/queue/budget.h"
 
 #include "node/core/history/definition.h"
+#include "node/core/partition/state.h"
 #include "node/core/shard_i.h"
 
 enum {
@@ -55,6 +56,19 @@ static uint64_t usable_bytes_smoothed(const struct queue_budget *last, uint64_t 
     return usable_bytes + lost_bytes - lost_bytes / BUDGET_SHRINK_MS * passed_ms;
 }
 
+/* A replicated store holds the floors of three leaders. A node that takes over the partitions of another one
+ * gets that part of its floor with them. */
+static uint64_t budget_floor(const struct shard *sh, enum queue_pool pool, uint64_t store_bytes)
+{
+    const uint64_t part = store_bytes / BUDGET_FLOOR_PARTS;
+    const uint64_t bytes = part < BUDGET_FLOOR_BYTES_MAX ? part : BUDGET_FLOOR_BYTES_MAX;
+    if (pool != QUEUE_POOL_REPLICATED_STORE)
+        return bytes;
+    const uint64_t third = (sh->node->conf.partitions.count + 2) / 3;
+    const uint64_t led = (uint64_t)__builtin_popcountll(partitions_led_here(sh->partitions));
+    return bytes_at_least(bytes * led / third, bytes);
+}
+
 static struct queue_budget budget_of_store(const struct shard *sh, enum queue_pool pool,
                                            const struct queue_budget *last)
 {
@@ -64,8 +78,7 @@ static struct queue_budget budget_of_store(const struct shard *sh, enum queue_po
     const uint64_t max = usable_bytes_smoothed(last, space.usable_bytes, sh->now_ms);
     const uint64_t others = bytes_left(space.used_bytes, queue_budget_used(sh, pool));
     const uint64_t idle_max = usage_beside_histories(sh->settings, pool, max, others);
-    const uint64_t part = space.size_bytes / BUDGET_FLOOR_PARTS;
-    const uint64_t least = part < BUDGET_FLOOR_BYTES_MAX ? part : BUDGET_FLOOR_BYTES_MAX;
+    const uint64_t least = budget_floor(sh, pool, space.size_bytes);
     return (struct queue_budget){
         .bytes = bytes_at_least(bytes_left(max, others) / BUDGET_STORE_PARTS, least + least / 2),
         .idle_bytes = bytes_at_least(bytes_left(idle_max, others) / BUDGET_STORE_PARTS / 2, least),

@@ -9,7 +9,7 @@
  * nobody has to sort them. Idle sessions get only a part of the budget, so they cannot take a burst away from
  * a client that takes its messages.
  *
- * The budget of a store follows its free space, down to a floor that depends only on its size. */
+ * The budget of a store follows its free space, down to a floor that follows its size. */
 
 #include "node/core/queue/state.h"
 
