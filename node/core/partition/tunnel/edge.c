@@ -455,9 +455,8 @@ void edge_on_message(struct shard *sh, const struct shard_message *m)
 static bool is_overdue(struct edge *e)
 {
     const struct shard *sh = e->shard;
-    if (!e->deadline_ms || sh->now_ms < e->deadline_ms || sh->now_ms < sh->patience_ms)
-        return false;
-    if (e->state == EDGE_OPEN && sh->now_ms < edge_set_of(e)->patience_ms)
+    if (!e->deadline_ms || sh->now_ms < e->deadline_ms || sh->now_ms < sh->patience_ms ||
+        (e->state == EDGE_OPEN && sh->now_ms < edge_set_of(e)->patience_ms))
         return false;
     if (sh->now_ms >= e->deadline_ms + peers_disk_wait_ms(&sh->node->peers))
         return true;
