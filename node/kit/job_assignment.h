@@ -3,7 +3,7 @@
 #define COVEY_KIT_JOB_ASSIGNMENT_H
 
 /* Says which jobs of one kind, such as bridges, this node runs for the cluster. node/admin/job_owners.h
- * decides it. A job that runs neither here nor elsewhere is undecided: another node has yet to answer. */
+ * decides it. A job that `decided` lacks is undecided: another node has yet to answer. */
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -19,9 +19,10 @@ static inline bool job_runs_here(const struct job_assignment *a, const char *nam
     return a->is_first || json_is_true(json_object_get(a->decided, name));
 }
 
-static inline bool job_runs_elsewhere(const struct job_assignment *a, const char *name)
+/* Whether this node leaves the job to a node that comes before it, or waits for that node's answer. */
+static inline bool job_is_standby(const struct job_assignment *a, const char *name)
 {
-    return json_is_false(json_object_get(a->decided, name));
+    return a->decided && !job_runs_here(a, name);
 }
 
 /* Replaces *to, and takes a reference to from->decided. */

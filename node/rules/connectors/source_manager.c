@@ -149,7 +149,7 @@ bool source_manager_status_get(const struct source_manager *s, const char *id,
         mqtt_source_status_get(e->source, status);
     else if (off || connector_type_validate("mqtt", status->error))
         snprintf(status->error, sizeof status->error, "%s", off ? off : "It does not run");
-    if (status->state == CONNECTOR_CONNECTING && job_runs_elsewhere(&s->assignment, id))
+    if (status->state == CONNECTOR_CONNECTING && job_is_standby(&s->assignment, id))
         status->state = CONNECTOR_STANDBY;
     return e && e->source;
 }
