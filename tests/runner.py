@@ -49,6 +49,7 @@ SCRIPTS = {
     "conformance": ("asan", ["-j", "6"], "the MQTT standards, statement by statement"),
     "races": ("tsan", ["-j", "6"], "the same clients against a broker built with ThreadSanitizer"),
     "e2e": ("asan", [], "whole brokers: clients, command line, crashes, disks, TLS"),
+    "compat": ("release", [], "a selection of the last release's end-to-end tests, unchanged"),
     "operator": ("asan", [], "three nodes under traffic while rows, users, settings and members change"),
     "edge": ("asan", ["--edge", "few"], "some of the conformance tests through the edge of replicated sessions"),
     "chaos": ("release", [], "three nodes and all kinds of clients while nodes, links, disks and clocks fail"),
@@ -71,6 +72,8 @@ MORE_SCRIPTS = {
     "features": ("asan", ["--edge", "still"], "the end-to-end tests of what a client can observe, through an edge"),
     "moving": ("asan", ["--edge", "moving"], "the same while leaders change every second"),
     "costly": ("asan", ["--costly"], "the end-to-end modules that need the most processor time"),
+    "compat-0.4.0": ("release", ["--release", "0.4.0", "--whole", "-j", "8"], "all end-to-end tests of 0.4.0, unchanged"),
+    "compat-0.3.0": ("release", ["--release", "0.3.0", "--whole", "-j", "8"], "all end-to-end tests of 0.3.0, unchanged"),
     "sizes": ("asan", ["--long", "--budget", "1800"], "the end-to-end tests that have a full size, with that size"),
     "hostile": ("asan", ["--measured"], "the end-to-end tests with hostile input that measure memory, under ASan"),
     "workers": ("asan", ["--clusters", "--workers", "20"], "the end-to-end tests of clusters with 20 workers a node"),
@@ -93,14 +96,15 @@ SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke"
                "programs": "e2e/build-programs", "operator-races": "operator/run", "operator-series": "operator/run",
                "image": "deploy/run", "models": "model/run", "edge": "conformance/run", "edges": "conformance/run",
                "all-mutants": "sim/mutants/run", "pictures": "browser/run", "all-lint": "lint/run",
-               "fuzzing": "fuzz/run", "chaos-series": "chaos/run", "fleet-series": "fleet/run"}
+               "fuzzing": "fuzz/run", "chaos-series": "chaos/run", "fleet-series": "fleet/run",
+               "compat-0.4.0": "compat/run", "compat-0.3.0": "compat/run"}
 # Stages, each of rows, each of parts. "c" stands for all kinds of C tests.
 WHOLE = [[("tidy", "lint", "model"), ("c", "tsan", "seeds", "mutants", "programs")],
-         [("e2e",), ("deploy", "browser")],
+         [("e2e",), ("deploy", "browser", "compat")],
          [("operator", "chaos"), ("conformance", "races", "edge"), ("fleet",)]]
 LONG_RUN = [[("build", "programs", "image", "series"), ("models", "all-mutants", "fuzzing", "all-lint")],
             [("costly", "kills", "sizes", "hostile", "workers", "cluster-races", "edges", "features", "moving", "chaos-series",
-              "fleet-series", "operator-series", "operator-races", "pictures")]]
+              "fleet-series", "operator-series", "operator-races", "pictures", "compat-0.4.0", "compat-0.3.0")]]
 # C tests that have threads run under ThreadSanitizer as well.
 TSAN_KINDS = ("unit", "io")
 # ctest has the tests long/... only in this configuration.
