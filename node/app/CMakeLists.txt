@@ -63,6 +63,7 @@ covey_library(NAME node_app
     generation.c
     logger.c
     logger_file.c
+    machine/cgroup.c
     machine/core_dumps.c
     machine/cpus.c
     machine/descriptors.c

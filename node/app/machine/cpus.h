@@ -11,8 +11,4 @@ enum { CPUS_MAX = 64 };
 
 uint64_t cpus_usable(void); /* 1..CPUS_MAX */
 
-/* The processors that a cgroup v2 "cpu.max" line ("200000 100000", "max 100000") allows, rounded up; 0 for
- * no limit. */
-uint64_t cpus_of_quota(const char *line);
-
 #endif

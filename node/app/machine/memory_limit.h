@@ -2,7 +2,7 @@
 #ifndef COVEY_APP_MEMORY_LIMIT_H
 #define COVEY_APP_MEMORY_LIMIT_H
 
-/* How much memory this process may use: that of the machine, and no more than its control group lets it. */
+/* How much memory this process may use: that of the machine, within its control group and RLIMIT_DATA. */
 
 #include <stdint.h>
 
