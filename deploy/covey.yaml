@@ -38,6 +38,13 @@ node:
   # Example: 500us
   #gather_interval: 200us
 
+  # Large packets share a part of this memory, and at 90 % of it the node takes neither them nor new
+  # connections; auto is what the process may use, and 0 is no limit. Lower it when other programs
+  # need the memory.
+  # Value: a size from 0B to 64TB, or auto
+  # Example: 4GB
+  #memory_limit: auto
+
   # Unix socket through which covey ctl reaches the node; auto is ctl.sock in node.data_dir. Change
   # it when the path of the data folder is too long for a socket: 107 bytes are possible.
   # Value: the path of a file or folder, or auto

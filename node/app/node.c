@@ -286,6 +286,7 @@ static enum err io_part_start(struct parts *p)
         .commit_interval_ms = (uint32_t)((p->conf->storage.commit_interval_us + 999) / 1000),
         .commit_spacing_us = (uint32_t)p->conf->storage.commit_spacing_us,
         .gather_interval_us = (uint32_t)p->conf->node.gather_interval_us,
+        .memory_limit = p->conf->node.memory_limit,
         .defers_accept = true, /* until the cluster's settings and switches are in force */
         .log = p->log,
     };

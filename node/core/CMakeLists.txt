@@ -174,6 +174,7 @@ covey_library(NAME node_core SOURCES
   roam/release.c
   roam/roster.c
   session/acks.c
+  session/conn_unacked.c
   session/blobs.c
   session/bridge_queue.c
   session/payloads.c

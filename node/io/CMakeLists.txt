@@ -38,6 +38,8 @@ covey_library(NAME node_io
     listen_address.c
     listener.c
   listener_set.c
+    memory/memory_gauge.c
+    memory/uploads.c
     own_name.c
     access/jwks.c
   access/pool.c

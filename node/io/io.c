@@ -61,7 +61,7 @@ enum err io_new(struct io **out, const struct io_conf *conf)
     io->defers_accept = conf->defers_accept;
     io->log = conf->log;
     io->node = conf->node;
-    io->statm_fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+    memory_gauge_init(&io->memory, conf->memory_limit);
     io->workers_n = node_conf(conf->node)->shards;
     pthread_mutex_init(&io->listener_lock, NULL);
     pthread_mutex_init(&io->idle_lock, NULL);
@@ -93,8 +93,7 @@ void io_free(struct io *io)
     pthread_cond_destroy(&io->idle_cond);
     free(io->listeners);
     free(io->workers);
-    if (io->statm_fd >= 0)
-        close(io->statm_fd);
+    memory_gauge_fini(&io->memory);
     free(io);
 }
 
@@ -107,6 +106,11 @@ void io_look_by(struct io *io, bool (*look)(void *ctx, struct shard *sh), void *
 bool io_watch(struct io *io, uint32_t worker, int fd)
 {
     return sockets_wake_by(&io->workers[worker].sockets, fd, SOCKETS_EDGE);
+}
+
+const struct memory_gauge *io_memory(const struct io *io)
+{
+    return &io->memory;
 }
 
 uint32_t io_workers(const struct io *io)
@@ -236,6 +240,7 @@ bool io_defers_accept(const struct io *io)
 
 void io_accept_begin(struct io *io)
 {
+    memory_gauge_calibrate(&io->memory);
     io->defers_accept = false;
 }
 

@@ -31,6 +31,7 @@ struct io_conf {
     uint32_t commit_interval_ms; /* how long what nobody waits for may gather; 0: 2 */
     uint32_t commit_spacing_us;  /* between two commits under steady load; 0: none */
     uint32_t gather_interval_us; /* between two turns of a busy worker, below a second; 0: no pauses */
+    uint64_t memory_limit;       /* bytes, see memory_gauge.h; 0: none */
     bool defers_accept;          /* new connections stay in the backlog until io_accept_begin() */
     struct log_sink *log;
 };
@@ -48,6 +49,7 @@ void io_close(struct io *io, uint32_t deadline_ms);
 void io_stop(struct io *io, uint32_t deadline_ms);
 void io_free(struct io *io); /* after io_stop(); NULL is fine */
 
+const struct memory_gauge *io_memory(const struct io *io);
 uint32_t io_workers(const struct io *io);
 /* Turns of its loop since it started: grows with each tick of a timer at least, unless the worker is stuck.
  */

@@ -4,6 +4,7 @@
 
 /* struct io, for the files of this folder. */
 
+#include "node/io/memory/memory_gauge.h"
 #include "node/io/worker.h"
 
 struct io {
@@ -12,8 +13,7 @@ struct io {
     struct node *node;
     bool (*look)(void *ctx, struct shard *sh); /* see io_look_by(); NULL: nobody is watched */
     void *look_ctx;
-    int statm_fd;            /* of /proc/self/statm; -1: none */
-    _Atomic uint64_t memory; /* bytes that the process holds, as last looked at by worker 0 */
+    struct memory_gauge memory;
     _Atomic bool defers_accept;
     uint32_t workers_n;
     struct worker *workers;

@@ -165,6 +165,10 @@ void ioconn_close_step(struct ioconn *ic)
     ssize_t r = say_goodbye(ic);
     bool peer_ended;
 
+    if (ic->state == IOCONN_CORE && ic->upload) {
+        upload_abort(&w->uploads, ic->upload);
+        ioconn_tail_free(ic);
+    }
     /* A peer that is not read any more cannot make room for a filter that wants to read first. */
     if (r == TRANSPORT_AGAIN && !transport_wants_read(ic->transport)) {
         if (ic->state != IOCONN_CLOSING) {
@@ -193,6 +197,7 @@ static void attach(struct ioconn *ic, struct worker *w, uint8_t *p, size_t n)
 
     ic->worker = w;
     ic->state = IOCONN_CORE;
+    ic->upload = 0;
     conn_init(&ic->u.core, w->shard, ic->conf->c.settings, &peer);
     conn_set_identity(&ic->u.core, transport_identity(ic->transport));
     ic->u.core.is_relayed = transport_is_relayed(ic->transport);
@@ -263,8 +268,10 @@ static void wait_fault(struct ioconn *ic, enum transport_fault fault)
 static void wait_more(struct ioconn *ic, const uint8_t *p, size_t n)
 {
     struct worker *w = ic->worker;
+    const size_t bytes = w->wait_bytes - ioconn_tail_n(ic) + n;
 
-    if (w->wait_bytes - ioconn_tail_n(ic) + n > WORKER_WAIT_BYTES_MAX || !ioconn_tail_keep(ic, p, n, 0)) {
+    if (bytes > WORKER_WAIT_BYTES_MAX || bytes > uploads_budget(&w->uploads) ||
+        !ioconn_tail_keep(ic, p, n, 0)) {
         stat_add(&ic->acceptor->refused[IO_REFUSED_MEMORY], 1);
         ioconn_cut(ic);
         return;

@@ -51,7 +51,10 @@ struct ioconn {
      * of handshakes. */
     struct list again;
     int fd;
-    uint32_t deadline_ms; /* WAIT, CLOSING, LINGER: low bits of the worker's clock */
+    union {
+        uint32_t deadline_ms; /* WAIT, CLOSING, LINGER: low bits of the worker's clock */
+        uint32_t upload;      /* CORE: the handle of struct uploader */
+    };
     uint8_t state;
     uint8_t watching; /* SOCKETS_READ, SOCKETS_WRITE */
     uint8_t resume;   /* conn_on_writable() is due */
@@ -79,6 +82,8 @@ void ioconn_read(struct ioconn *ic);
 void ioconn_on_dirty(struct conn *c);
 /* It may go on reading, and does so in this turn if its again list is still to be worked off. */
 void ioconn_on_resumed(struct conn *c);
+/* Its large packet has waited for memory, and may be read on. */
+void ioconn_on_admitted(struct conn *c);
 /* It was on the again list. */
 void ioconn_on_again(struct ioconn *ic);
 /* It was on the list of handshakes: its next step. The connection may be gone afterwards. */

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
-enum { IOV_MAX_FLUSH = 64 };
+enum { IOV_MAX_FLUSH = 64, FIXED_HEADER_BYTES_MAX = 5 };
 
 /* ---- reading --------------------------------------------------------------------------------------- */
 
@@ -18,9 +18,28 @@ static void lost(struct ioconn *ic, enum conn_end end)
     conn_mark_dirty(c);
 }
 
+static struct uploader uploader_of(struct ioconn *ic)
+{
+    return (struct uploader){&ic->u.core, &ic->upload};
+}
+
+static bool tail_admit(struct ioconn *ic)
+{
+    return likely(!ic->tail) ||
+           upload_admit(&ic->worker->uploads, uploader_of(ic), ic->tail->n, ic->tail->need);
+}
+
+void ioconn_on_admitted(struct conn *c)
+{
+    struct ioconn *ic = container_of(c, struct ioconn, u.core);
+
+    worker_again(ic->worker, ic);
+}
+
 void ioconn_feed(struct ioconn *ic, uint8_t *p, size_t n)
 {
     struct conn *c = &ic->u.core;
+    const size_t first_bytes = unlikely(n >= UPLOAD_BEGUN_BYTES) ? conn_need(p, FIXED_HEADER_BYTES_MAX) : 0;
     size_t used = ioconn_feed_input(ic, p, n), need;
 
     if (c->state == CONN_CLOSING) {
@@ -30,8 +49,12 @@ void ioconn_feed(struct ioconn *ic, uint8_t *p, size_t n)
     /* Paused with whole packets left: they are fed again, without reading, when it goes on. */
     need = c->read_paused || used == n ? 0 : conn_need(p + used, n - used);
     ic->is_early = unlikely(c->read_paused) && (c->state == CONN_NEW || ic->is_early);
-    if (!ioconn_tail_keep(ic, p + used, n - used, need))
+    if (!ioconn_tail_keep(ic, p + used, n - used, need)) {
         lost(ic, CONN_END_LOST);
+    } else if (unlikely(first_bytes)) {
+        upload_on_fed(&ic->worker->uploads, uploader_of(ic), first_bytes, used);
+        tail_admit(ic); /* at once, so that the other reads of this turn are short if it has to wait */
+    }
 }
 
 /* A client cannot send PINGREQ in the middle of a packet, so each part of one counts for the Keep Alive. */
@@ -71,6 +94,10 @@ static void core_read(struct ioconn *ic)
     /* A read could find the end of the connection, and these packets came before it. */
     if (unlikely(has_unfed_packets(ic)) && !c->read_paused) {
         worker_again(ic->worker, ic);
+        return;
+    }
+    if (!tail_admit(ic)) {
+        ioconn_watch(ic, ic->watching & ~SOCKETS_READ);
         return;
     }
     r = ioconn_gather(ic, &p, &n);

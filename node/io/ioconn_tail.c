@@ -100,8 +100,10 @@ bool ioconn_tail_keep(struct ioconn *ic, const uint8_t *p, size_t n, size_t need
         ioconn_tail_drop(ic);
         return true;
     }
-    if (!t || n > t->cap || (t->is_shared && share_of(t)->refs > 1))
-        return tail_move(ic, p, n, need, cap_for(n, need));
+    if (!t || n > t->cap || (t->is_shared && share_of(t)->refs > 1)) {
+        const bool may_wait = need > UPLOAD_BYTES_MIN && ic->worker->uploads.is_scarce;
+        return tail_move(ic, p, n, need, may_wait ? n : cap_for(n, need));
+    }
     if (p != t->bytes)
         memmove(t->bytes, p, n);
     t->need = (uint32_t)need;
@@ -142,6 +144,8 @@ ssize_t ioconn_gather(struct ioconn *ic, uint8_t **p, size_t *n)
         *p = worker_input(w, &room);
         if (had)
             memcpy(*p, t->bytes, had);
+        if (unlikely(w->uploads.is_scarce))
+            room = PACED_READ_MAX;
         bool is_paced = unlikely(ic->state == IOCONN_CORE && ic->u.core.pace != NULL);
         r = transport_recv(ic->transport, ic->fd, &w->env, *p + had, is_paced ? PACED_READ_MAX : room - had);
         *n = had + (size_t)(r > 0 ? r : 0);

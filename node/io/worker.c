@@ -128,6 +128,11 @@ static void worker_cut_late(struct worker *w)
 static void worker_tick(struct worker *w)
 {
     w->tick_due = false;
+    if (w->number == 0 && worker_is_past(w, w->memory_ms)) {
+        w->memory_ms = (uint32_t)w->now_ms + WORKER_MEMORY_MS;
+        memory_gauge_measure(&w->io->memory);
+    }
+    uploads_tick(&w->uploads, w->now_ms);
     if (shard_settings(w->shard)->overload.is_on) {
         worker_note_load(w);
     } else {
@@ -190,6 +195,8 @@ static void worker_end_turn(struct worker *w)
         worker_flush(w);
         worker_post(w);
     }
+    if (unlikely(w->uploads.is_scarce))
+        uploads_resume(&w->uploads, ioconn_on_admitted);
     stat_add(&w->stats.turns, 1);
     worker_times_end(w, clock_ms(CLOCK_MONOTONIC_COARSE));
 }
@@ -320,6 +327,7 @@ static void *worker_main(void *arg)
     rcu_register_thread();
     worker_begin_turn(w);
     w->tick_ms = w->now_ms;
+    w->memory_ms = (uint32_t)w->now_ms;
     worker_mail(w); /* what is to hold for the first client, too */
     for (;;) {
         const int phase = atomic_load_explicit(&w->phase, memory_order_acquire);
@@ -425,6 +433,7 @@ enum err worker_init(struct worker *w, struct io *io, uint32_t number)
     if (io->conf.cluster && number == 0 && io->workers_n <= POLLER_WORKERS_MAX)
         cluster_io_poller_set(io->conf.cluster, &w->sockets);
     worker_input_init(w);
+    uploads_init(&w->uploads, &io->memory, io->workers_n);
     list_init(&w->acceptors);
     transport_env_init(&w->env);
     store_batch_init(&w->batch);
@@ -451,5 +460,6 @@ void worker_fini(struct worker *w)
     event_base_free(w->base);
     close(w->fd_reserve);
     worker_input_fini(w);
+    uploads_fini(&w->uploads);
     w->base = NULL;
 }

@@ -16,6 +16,7 @@
 #include "storage/commit_pace.h"
 #include "node/io/gather.h"
 #include "node/io/ioconn.h"
+#include "node/io/memory/uploads.h"
 #include "node/mail/mailbox.h"
 #include "node/mail/sockets.h"
 #include "proto/base/hist.h"
@@ -97,6 +98,7 @@ struct worker {
     uint32_t fault_ms[TRANSPORT_FAULTS]; /* when the next one of a kind is logged */
     bool fault_told[TRANSPORT_FAULTS];
     size_t wait_bytes;
+    struct uploads uploads;
     struct transport_env env;
     struct list acceptors; /* one a listener, also of a removed one that has connections */
     int fd_reserve;        /* given up for a moment when there are no descriptors left */

@@ -110,6 +110,16 @@ const struct alarm_help health_alarms[] = {
             "Compare fds with fds.max in `covey ctl vm`. Raise the limit (LimitNOFILE in the systemd unit) "
             "and restart the node, or add nodes.",
         },
+    [ALARM_MEMORY_NEARLY_FULL] =
+        {
+            "Disk and process",
+            "memory_nearly_full",
+            LEVEL_WARNING,
+            "The node has reached 90 % of node.memory_limit. Until it is below 85 %, it closes new "
+            "connections, and packets above 32 KB wait.",
+            "Run `covey ctl memory`. Disconnect clients with long queues, give the node more memory and "
+            "restart it, or add nodes.",
+        },
     [ALARM_NODE_ID] =
         {
             "Cluster",

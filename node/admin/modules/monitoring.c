@@ -12,6 +12,7 @@
 #include "node/admin/replica/table_list.h"
 #include "node/admin/timeline/timeline.h"
 #include "node/core/access/bans_change.h"
+#include "node/io/memory/memory_gauge.h"
 #include "node/tables/legacy.h"
 
 extern const struct api_route api_routes_nodes[], api_routes_stats[], api_routes_alarms[],
@@ -141,6 +142,15 @@ static void process_look(struct admin_env *env, uint64_t wall_ms)
                  (unsigned long long)p.fds_max);
 }
 
+static void memory_alarm_check(struct admin_env *env, uint64_t wall_ms)
+{
+    const struct memory_gauge *g = io_memory(env->conf.io);
+    if (g->level == MEMORY_FULL)
+        alarm_on(&env->alarms, wall_ms, &health_alarms[ALARM_MEMORY_NEARLY_FULL], NULL,
+                 "%llu of at most %llu MB of memory are used", (unsigned long long)(g->used_bytes >> 20),
+                 (unsigned long long)(g->limit_bytes >> 20));
+}
+
 static void log_look(struct admin_env *env, uint64_t wall_ms)
 {
     struct log_sink *log = env->conf.log;
@@ -154,6 +164,7 @@ static void health_tick(struct admin_env *env, uint64_t wall_ms)
 {
     health_look(env, wall_ms);
     process_look(env, wall_ms);
+    memory_alarm_check(env, wall_ms);
     aside_alarms_check(env, wall_ms);
     log_look(env, wall_ms);
 }

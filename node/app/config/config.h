@@ -66,6 +66,7 @@ struct config_node {
     const char *data_dir; /* absolute; may not exist yet */
     uint64_t workers;     /* 1.. */
     uint64_t gather_interval_us;
+    uint64_t memory_limit;
     const char *ctl_socket;
     const char *pid_file;
     uint64_t shutdown_timeout_ms;

@@ -64,7 +64,9 @@ static void node_resolve(struct config_build *b)
 static void overload_resolve(struct config_build *b)
 {
     struct config_overload *o = &b->conf->overload;
-    uint64_t percent = memory_usable() / 100;
+    const uint64_t usable = memory_usable(), percent = usable / 100;
+    if (is_auto(b, "node.memory_limit"))
+        b->conf->node.memory_limit = usable;
     if (is_auto(b, "overload_protection.max_memory"))
         o->max_memory = 80 * percent;
     if (is_auto(b, "overload_protection.critical_memory"))
