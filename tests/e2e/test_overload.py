@@ -15,7 +15,7 @@ BUSY = 0x89
 
 
 def resident(node):
-    return memory_kb(node, "VmRSS") << 10
+    return memory_kb(node, "RssAnon") << 10
 
 
 class Overload(Case):
