@@ -124,9 +124,12 @@ covey_library(NAME node_core SOURCES
   partition/stream/outbox.c
   partition/partition.c
   partition/stream/receipts.c
+  partition/stream/overtake.c
   partition/stream/receiver.c
   partition/stream/send_queue.c
   partition/stream/sender.c
+  partition/stream/upload.c
+  partition/stream/upload_in.c
   partition/stream/route.c
   partition/tunnel/tunnel.c
   partition/tunnel/tunnel_open.c

@@ -45,6 +45,7 @@ enum { RPC_VERSION = COVEY_RPC_VERSION, RPC_VERSION_MIN = COVEY_RPC_VERSION_MIN 
 #define RPC_FEATURE_STORED_REPLAYS    (1ull << 25) /* stores which retained messages a session still gets */
 #define RPC_FEATURE_VERIFIERS         (1ull << 26) /* the shard message VERIFY */
 #define RPC_FEATURE_OWNER_KINDS       (1ull << 27) /* tells tenants and histories from clients with such ids */
+#define RPC_FEATURE_UPLOADS           (1ull << 31) /* the shard messages UPLOAD and UPLOADED */
 #define RPC_FEATURES                                                                                       \
     (RPC_VERSION >= 2                                                                                      \
          ? RPC_FEATURE_RETAINED_DIGESTS | RPC_FEATURE_ADMIN | RPC_FEATURE_BANS | RPC_FEATURE_CLAIM_AGAIN | \
@@ -53,7 +54,7 @@ enum { RPC_VERSION = COVEY_RPC_VERSION, RPC_VERSION_MIN = COVEY_RPC_VERSION_MIN 
                RPC_FEATURE_JOB_KEYS | RPC_FEATURE_FORMAT_2 | RPC_FEATURE_RIGHTS | RPC_FEATURE_SLICES |     \
                RPC_FEATURE_RETAINED_SNAPSHOT | RPC_FEATURE_FORMAT_3 | RPC_FEATURE_CLIENT_ATTRS |           \
                RPC_FEATURE_HISTORIES | RPC_FEATURE_WILL_QUERIES | RPC_FEATURE_STORED_REPLAYS |             \
-               RPC_FEATURE_VERIFIERS | RPC_FEATURE_OWNER_KINDS                                             \
+               RPC_FEATURE_VERIFIERS | RPC_FEATURE_OWNER_KINDS | RPC_FEATURE_UPLOADS                       \
          : 0)
 
 static inline bool rpc_features_have_0_4(uint64_t features)

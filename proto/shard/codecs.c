@@ -44,6 +44,7 @@ CODEC publish_codec(struct codec *c, struct message_publish *m)
     code_flag(c, 1, &m->is_fence);
     code_flag(c, 2, &m->is_repeat);
     code_flag(c, 4, &m->has_age);
+    code_flag(c, 8, &m->is_uploaded);
     number_u64(c, &m->number);
     body_u64(c, &m->origin);
     body_u32(c, &m->pick);
@@ -54,6 +55,21 @@ CODEC publish_codec(struct codec *c, struct message_publish *m)
 CODEC answer_codec(struct codec *c, struct message_answer *m)
 {
     code_u8(c, &m->reason);
+    number_u64(c, &m->number);
+}
+
+CODEC upload_codec(struct codec *c, struct message_upload *m)
+{
+    number_u64(c, &m->number);
+    body_u64(c, &m->hash);
+    body_u32(c, &m->payload_n);
+    body_u32(c, &m->offset);
+    body_rest(c, &m->part);
+}
+
+CODEC uploaded_codec(struct codec *c, struct message_uploaded *m)
+{
+    code_flag(c, 1, &m->is_refused);
     number_u64(c, &m->number);
 }
 

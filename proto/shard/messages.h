@@ -83,6 +83,7 @@ struct message_publish {
     uint64_t origin; /* as in struct msg */
     uint32_t pick;   /* the member of a shared subscription, see pick_word() */
     struct publish_entry envelope;
+    bool is_uploaded; /* the envelope lacks the payload, which the stream has uploaded */
     bool has_age;
     union {
         uint64_t delayed_id; /* to a partition: of a delayed message with QoS 2; 0: none */
@@ -93,6 +94,18 @@ struct message_publish {
 struct message_answer {
     uint64_t number;
     uint8_t reason; /* enum reason: the result of message `number` alone */
+};
+/* The next part of the payload of message `number`. Needs RPC_FEATURE_UPLOADS. */
+struct message_upload {
+    uint64_t number;
+    uint64_t hash; /* of the whole payload, see blob_hash() */
+    uint32_t payload_n, offset;
+    struct bytes part; /* empty: the source gives the upload up */
+};
+/* The last part is committed. */
+struct message_uploaded {
+    uint64_t number;
+    bool is_refused; /* it is not, and the message has to come with its payload */
 };
 
 /* ---- tunnels: from an edge to a leader. The id names the tunnel. ---- */
@@ -345,7 +358,9 @@ struct message_history_page {
     X(51, HISTORY_READ, history_read, history_read)       \
     X(52, HISTORY_DELETE, history_delete, history_delete) \
     X(53, HISTORY_PAGE, history_page, history_page)       \
-    X(54, VERIFY, verify, verify)
+    X(54, VERIFY, verify, verify)                         \
+    X(61, UPLOAD, upload, upload)                         \
+    X(62, UPLOADED, uploaded, uploaded)
 
 enum message_kind {
 #define X(number, KIND, name, type) MESSAGE_##KIND = (number),

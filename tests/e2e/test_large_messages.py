@@ -97,6 +97,28 @@ class AboveAnEntry(LargeCase):
         writer.expect_closed(allow=())
 
 
+class ForAFleet(LargeCase):
+    def test_other_publishers_overtake_it_and_its_own_does_not(self) -> None:
+        """With one worker, both publishers share their streams."""
+        nodes = self.replicated({**LARGE, "node.workers": 1}, disk=self.quiet_disk())
+        payload, names = payload_of(series_size(1_100_000, 8_000_000)), [f"device{n}" for n in range(series_size(6, 48))]
+        self.await_spread(nodes)
+        for name in names:
+            self.away(nodes[1], name, "fleet/#", 1)
+        publisher, other = (self.connected(nodes[0], timeout=120) for _ in range(2))
+        packet = wire.publish("fleet/image", payload, 1, 1)
+        publisher.send(packet[:-1])
+        for _ in range(50):     # each is a turn, in which the node also reads some of the packet
+            other.publish("nobody", b"", qos=1, expect=(0, 0x10))
+        nodes[0].freeze()       # so that it reads the small messages right behind the large one
+        publisher.send(packet[-1:] + wire.publish("fleet/install", b"own", 1, 2))
+        other.send(wire.publish("fleet/time", b"other", 1, 1))
+        nodes[0].thaw()
+        self.assertEqual([client.recv(wire.PUBACK).reason for client in (other, publisher, publisher)], [0, 0, 0])
+        for name in names:
+            self.expect(nodes[2], name, b"other", payload, b"own")
+
+
 class OnOneNode(LargeCase):
     def test_it_is_stored_once_and_release_0_2_0_waits_until_it_is_gone(self) -> None:
         node, payload, names = self.node({"node.workers": 2}), payload_of(700_000), [f"device{n}" for n in range(60)]

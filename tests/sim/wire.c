@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/wire.h"
 
+#include "proto/base/hash.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -167,6 +169,8 @@ static size_t get_varint(const uint8_t *p, size_t n, size_t *v)
     return 0;
 }
 
+enum { WIRE_LARGE_BYTES = 16000 }; /* a wire_packet keeps only the beginning of such a payload */
+
 static void copy_text(char *to, size_t size, const uint8_t *p, size_t n)
 {
     if (n >= size)
@@ -211,7 +215,9 @@ static void take_publish(struct wire_packet *k, int version, const uint8_t *p, s
         take_user_properties(k, p + at + used, props);
         at += used + props;
     }
-    copy_text(k->payload, sizeof k->payload, p + at, n - at);
+    k->payload_hash = hash_bytes(p + at, n - at, 0);
+    copy_text(k->payload, sizeof k->payload, p + at,
+              n - at < WIRE_LARGE_BYTES ? n - at : sizeof k->payload - 1);
 }
 
 /* The size of the value at p, of a property that a CONNACK to a simulated client may have. */

@@ -49,7 +49,8 @@ struct wire_packet {
     char assigned_id[WIRE_ID_MAX]; /* of a CONNACK of 5.0; empty: it has none */
     char topic[64];
     char payload[64];
-    uint64_t position; /* of a message from a history; else 0 */
+    uint64_t payload_hash; /* of all its bytes, with the seed 0 */
+    uint64_t position;     /* of a message from a history; else 0 */
     bool has_gap;
 };
 /* Takes one packet off the front; false when none is whole. Aborts when the bytes are not MQTT. */

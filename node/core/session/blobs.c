@@ -16,7 +16,6 @@ enum {
     HASH_N = 8,
     PREFIX_N = 1,
     BLOB_KEY_MAX = PREFIX_N + BLOB_ID_N + 4,
-    PIECE_BYTES = 32000,   /* eight pages of LMDB */
     REFERENCES_MIN = 4,    /* a message for one queue may have three */
     CANDIDATES_MAX = 32,   /* stored blobs of one hash that are looked at */
     KEYS_CHECKED_MAX = 64, /* of a blob that gets more chunks */
@@ -30,7 +29,8 @@ struct blob {
     struct bytes payload; /* its slots keep it while the batch is sealed */
     struct shard *shard;
     uint32_t first; /* the index of the batch's first blob with this content; only that one is written */
-    bool is_stored; /* already, so that only its head is written */
+    const struct blob_writer *writer; /* whose blob is known to have this payload, or NULL */
+    bool is_stored;                   /* already, so that only its head is written */
     uint8_t id[BLOB_ID_N];
     struct buffer chunk_keys;
 };
@@ -45,7 +45,7 @@ static struct bytes blob_key(uint8_t out[BLOB_KEY_MAX], enum blob_row row, const
 
 static struct bytes blob_piece_key(uint8_t out[BLOB_KEY_MAX], const uint8_t *id, size_t offset)
 {
-    be32_put(out + blob_key(out, BLOB_PIECE, id).n, (uint32_t)(offset / PIECE_BYTES));
+    be32_put(out + blob_key(out, BLOB_PIECE, id).n, (uint32_t)(offset / BLOB_PIECE_BYTES));
     return bytes_of(out, BLOB_KEY_MAX);
 }
 
@@ -59,22 +59,32 @@ static bool blob_ids_have(const struct buffer *ids, const uint8_t *id)
 
 /* ---- rows ---- */
 
+static void blob_id_put(uint8_t id[BLOB_ID_N], uint64_t hash, uint8_t shard, uint64_t random)
+{
+    be64_put(be64_put(id, hash), random << 8 | shard);
+    id[0] |= ID_OF_PAYLOAD;
+}
+
 void blob_id_make(uint8_t id[BLOB_ID_N], struct bytes payload, uint8_t shard, uint64_t random)
 {
-    be64_put(be64_put(id, hash_bytes(payload.p, payload.n, shard)), random << 8 | shard);
-    id[0] |= ID_OF_PAYLOAD;
+    blob_id_put(id, blob_hash(payload, shard), shard, random);
 }
 
 static struct bytes blob_piece_of(struct bytes payload, size_t at)
 {
-    return bytes_of(payload.p + at, payload.n - at < PIECE_BYTES ? payload.n - at : PIECE_BYTES);
+    return bytes_of(payload.p + at, payload.n - at < BLOB_PIECE_BYTES ? payload.n - at : BLOB_PIECE_BYTES);
+}
+
+static void blob_part_put(struct store_batch *b, const uint8_t *id, size_t offset, struct bytes part)
+{
+    uint8_t key[BLOB_KEY_MAX];
+    for (size_t at = 0; at < part.n; at += BLOB_PIECE_BYTES)
+        store_batch_put(b, STORE_BLOBS, blob_piece_key(key, id, offset + at), blob_piece_of(part, at));
 }
 
 void blob_pieces_put(struct store_batch *b, const uint8_t *id, struct bytes payload)
 {
-    uint8_t key[BLOB_KEY_MAX];
-    for (size_t at = 0; at < payload.n; at += PIECE_BYTES)
-        store_batch_put(b, STORE_BLOBS, blob_piece_key(key, id, at), blob_piece_of(payload, at));
+    blob_part_put(b, id, 0, payload);
 }
 
 void blob_head_put(struct store_batch *b, const uint8_t *id, uint32_t payload_n, struct bytes chunk_keys)
@@ -98,11 +108,25 @@ static bool blob_equals(struct store_reader *r, const uint8_t *id, struct bytes 
 {
     uint8_t key[BLOB_KEY_MAX];
     struct bytes piece;
-    for (size_t at = 0; at < payload.n; at += PIECE_BYTES)
+    for (size_t at = 0; at < payload.n; at += BLOB_PIECE_BYTES)
         if (store_get(r, STORE_BLOBS, blob_piece_key(key, id, at), &piece) != OK ||
             !bytes_eq(piece, blob_piece_of(payload, at)))
             return false;
     return true;
+}
+
+static bool blob_is_same(const struct blob *blob, struct store_reader *r, const uint8_t *id)
+{
+    return (blob->writer && memcmp(blob->writer->id, id, BLOB_ID_N) == 0) ||
+           blob_equals(r, id, blob->payload);
+}
+
+static const struct blob_writer *blob_writer_find(const struct blobs *all, struct bytes payload)
+{
+    const struct blob_writer *w = all->writers;
+    while (w && (!w->msg || msg_payload(w->msg).p != payload.p))
+        w = w->next;
+    return w;
 }
 
 /* A head is written again with each batch that adds to it. So a head that has outgrown its payload takes no
@@ -140,7 +164,7 @@ static void blob_find_stored(struct blob *blob, const struct blobs *all, struct 
         const uint8_t *id = w.key.p + PREFIX_N;
         if (w.key.n != own.n || id[BLOB_ID_N - 1] != blob->id[BLOB_ID_N - 1] ||
             !blob_head_has_room(w.value, blob->payload) || blob_ids_have(&all->deleted, id) ||
-            !blob_equals(r, id, blob->payload))
+            !blob_is_same(blob, r, id))
             continue;
         blob->is_stored = true;
         memcpy(blob->id, id, BLOB_ID_N);
@@ -174,8 +198,12 @@ static struct blob *blob_get(struct session *s, struct bytes payload)
     struct blob *blob = &all->v[all->n];
     *blob = (struct blob){.payload = payload, .shard = s->shard, .first = all->n++};
     const uint64_t epoch = s->partition ? session_partition(s)->lead.epoch : s->shard->node->conf.epoch;
-    blob_id_make(blob->id, payload, s->partition ? 0 : (uint8_t)s->shard->number,
-                 hash_u64(shard_random(s->shard), epoch));
+    const uint64_t random = hash_u64(shard_random(s->shard), epoch);
+    blob->writer = blob_writer_find(all, payload);
+    if (blob->writer)
+        blob_id_put(blob->id, be64_get(blob->writer->id), 0, random);
+    else
+        blob_id_make(blob->id, payload, s->partition ? 0 : (uint8_t)s->shard->number, random);
     for (struct blob *other = all->v; other < blob; other++) {
         if (memcmp(other->id, blob->id, HASH_N) == 0 && bytes_eq(other->payload, payload)) {
             blob->first = other->first;
@@ -240,10 +268,20 @@ static bool blob_length_find(struct store_reader *r, struct bytes chunk, size_t 
     return true;
 }
 
-bool blob_chunk_expand(struct store_reader *r, struct bytes *chunk, struct buffer *room)
+static bool blob_read(struct store_reader *r, const uint8_t *id, size_t n, struct buffer *out)
 {
     uint8_t key[BLOB_KEY_MAX];
     struct bytes value;
+    for (size_t at = 0; at < n; at += BLOB_PIECE_BYTES) {
+        if (store_get(r, STORE_BLOBS, blob_piece_key(key, id, at), &value) != OK)
+            return false;
+        buffer_put(out, value);
+    }
+    return true;
+}
+
+bool blob_chunk_expand(struct store_reader *r, struct bytes *chunk, struct buffer *room)
+{
     if (!chunk->n || chunk->p[0] != CHUNK_OF_BLOB)
         return true;
     const uint8_t *id = chunk->p + 1;
@@ -252,11 +290,8 @@ bool blob_chunk_expand(struct store_reader *r, struct bytes *chunk, struct buffe
         return false;
     *buffer_add(room, 1) = CHUNK_VERSION;
     buffer_put(room, bytes_of(id + BLOB_ID_N, chunk->n - 1 - BLOB_ID_N));
-    for (size_t at = 0; at < n; at += PIECE_BYTES) {
-        if (store_get(r, STORE_BLOBS, blob_piece_key(key, id, at), &value) != OK)
-            return false;
-        buffer_put(room, value);
-    }
+    if (!blob_read(r, id, n, room))
+        return false;
     *chunk = buffer_bytes(room);
     return true;
 }
@@ -267,6 +302,61 @@ const uint8_t *blob_chunk_split(struct bytes chunk, struct bytes *messages)
         return NULL;
     *messages = bytes_of(chunk.p + 1 + BLOB_ID_N, chunk.n - 1 - BLOB_ID_N);
     return chunk.p + 1;
+}
+
+/* ---- writing over several batches ---- */
+
+void blob_writer_open(struct blob_writer *w, struct partition *p, uint64_t hash, uint32_t payload_n)
+{
+    struct blobs *all = &p->persist.blobs;
+    CHECK(!w->payload_n && payload_n);
+    *w = (struct blob_writer){.next = all->writers, .payload_n = payload_n};
+    all->writers = w;
+    all->are_absent = false;
+    blob_id_put(w->id, hash, 0, hash_u64(shard_random(p->shard), p->lead.epoch));
+    blob_head_put(&p->persist.ops, w->id, payload_n, bytes_str(""));
+    COUNT(p->shard, BLOBS_STORED);
+}
+
+bool blob_writer_append(struct blob_writer *w, struct partition *p, struct bytes part)
+{
+    const uint32_t left = w->payload_n - w->written;
+    if (part.n > left || (part.n < left && part.n % BLOB_PIECE_BYTES))
+        return false;
+    blob_part_put(&p->persist.ops, w->id, w->written, part);
+    w->written += part.n;
+    return true;
+}
+
+bool blob_writer_read(const struct blob_writer *w, struct partition *p, struct buffer *out)
+{
+    if (!w->payload_n || w->written < w->payload_n || store_read_begin(p->reader) != OK)
+        return false;
+    buffer_add(out, w->payload_n); /* so that the buffer grows only once */
+    out->n -= w->payload_n;
+    const bool is_read = blob_read(p->reader, w->id, w->payload_n, out);
+    store_read_end(p->reader);
+    return is_read;
+}
+
+void blob_writer_close(struct blob_writer *w, struct partition *p)
+{
+    if (!w->payload_n)
+        return;
+    struct blob_writer **at = &p->persist.blobs.writers;
+    while (*at != w)
+        at = &(*at)->next;
+    *at = w->next;
+    msg_unref(w->msg);
+    *w = (struct blob_writer){0};
+}
+
+static bool blob_has_writer(const struct blobs *all, const uint8_t *id)
+{
+    const struct blob_writer *w = all->writers;
+    while (w && memcmp(w->id, id, BLOB_ID_N) != 0)
+        w = w->next;
+    return w != NULL;
 }
 
 /* ---- sweeping ---- */
@@ -303,7 +393,9 @@ static enum err blobs_sweep(const struct sweep *s)
         memcpy(all->swept, w.key.p + PREFIX_N, BLOB_ID_N);
         if (s->is_local && all->swept[BLOB_ID_N - 1] % s->shard->node->conf.shards != s->shard->number)
             continue;
-        const enum err e = blob_chunk_find(s->reader, w.value, &reads);
+        reads++;
+        const enum err e =
+            blob_has_writer(all, all->swept) ? OK : blob_chunk_find(s->reader, w.value, &reads);
         if (e != OK && e != ERR_NOTFOUND)
             return e;
         if (e == OK || blob_ids_have(&all->extended, all->swept)) /* the snapshot may lack the last batch */
@@ -316,7 +408,8 @@ static enum err blobs_sweep(const struct sweep *s)
     if (w.result != ERR_NOTFOUND)
         return w.result;
     memset(all->swept, 0, BLOB_ID_N);
-    all->are_absent = is_from_start && !reads && !s->persist->in_flight;
+    const bool may_get_head = !s->is_local && s->persist->ops.ops; /* from a writer */
+    all->are_absent = is_from_start && !reads && !s->persist->in_flight && !may_get_head;
     return OK;
 }
 

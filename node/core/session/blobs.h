@@ -19,6 +19,7 @@
  * message records. Release 0.2.0 cannot read a blob, so blobs are written only if all members are known to be
  * later. */
 
+#include "node/core/session/blob_format.h"
 #include "node/core/session/blobs_state.h"
 #include "node/kit/sendq.h"
 #include "storage/store.h"
@@ -46,6 +47,26 @@ bool blob_chunk_expand(struct store_reader *r, struct bytes *chunk, struct buffe
 /* If the chunk refers to a blob that is the payload of its last message, returns the blob's id, and *messages
  * ends with the length of that payload. Otherwise returns NULL. */
 const uint8_t *blob_chunk_split(struct bytes chunk, struct bytes *messages);
+
+/* ---- a partition's blob that is written over several batches ---- */
+
+/* The blob begins with a head that lists no chunk. So the sweep of any later leader deletes it, unless a
+ * batch has found it by its content meanwhile. Begins as zeros. */
+struct blob_writer {
+    struct blob_writer *next;
+    uint32_t payload_n; /* 0: the writer is closed */
+    uint32_t written;
+    struct msg *msg; /* NULL, or a reference to a message whose payload was read from the blob */
+    uint8_t id[BLOB_ID_N];
+};
+
+void blob_writer_open(struct blob_writer *w, struct partition *p, uint64_t hash, uint32_t payload_n);
+/* Puts the next part into the next batch. False: it is too long, or ends within a piece. */
+MUST_USE bool blob_writer_append(struct blob_writer *w, struct partition *p, struct bytes part);
+/* Appends the payload to `out`. False: the rows do not have all of it. */
+MUST_USE bool blob_writer_read(const struct blob_writer *w, struct partition *p, struct buffer *out);
+/* Leaves the blob to the sweep. Harmless if the writer is closed. */
+void blob_writer_close(struct blob_writer *w, struct partition *p);
 
 /* ---- the rows, for a restore ---- */
 

@@ -14,12 +14,13 @@ enum { BLOB_ID_N = 16 };
 struct blobs {
     struct blob *v; /* of the batch that is being sealed */
     uint32_t n, cap;
-    struct buffer extended;   /* the ids of the stored blobs to which the last batch adds chunks */
-    struct buffer deleted;    /* the ids of the blobs that the next batch deletes */
-    uint64_t sweep_ms;        /* when the next sweep is due */
-    uint64_t chunks_written;  /* since the last sweep, which keeps pace with them */
-    uint8_t swept[BLOB_ID_N]; /* the next sweep begins behind this id */
-    bool are_absent;          /* the store has none of its own */
+    struct buffer extended;      /* the ids of the stored blobs to which the last batch adds chunks */
+    struct buffer deleted;       /* the ids of the blobs that the next batch deletes */
+    struct blob_writer *writers; /* the sweep spares their blobs */
+    uint64_t sweep_ms;           /* when the next sweep is due */
+    uint64_t chunks_written;     /* since the last sweep, which keeps pace with them */
+    uint8_t swept[BLOB_ID_N];    /* the next sweep begins behind this id */
+    bool are_absent;             /* the store has none of its own */
 };
 
 struct payloads {

@@ -97,3 +97,16 @@ void publication_share_payload(struct shard *sh, struct publication *p)
     p->m.props = msg_props(p->msg);
     p->m.payload = msg_payload(p->msg);
 }
+
+bool publication_attach_payload(struct shard *sh, struct publication *p, struct bytes payload)
+{
+    struct msg *owner = payload_owner_get(sh, payload);
+    struct msg *empty = owner ? publication_msg(sh, p) : NULL;
+    p->msg = empty ? msg_new_sharing(empty, owner) : NULL;
+    msg_unref(empty);
+    if (!p->msg)
+        return false;
+    p->msg->payload_n = payload.n;
+    p->m.payload = msg_payload(p->msg);
+    return true;
+}

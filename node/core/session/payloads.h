@@ -7,6 +7,8 @@
  * with its own topic and times, which refers to that copy. A queue stores such a payload as a blob (blobs.h).
  */
 
+#include "proto/base/bytes.h"
+
 struct msg;
 struct payloads;
 struct publication;
@@ -22,5 +24,7 @@ void payloads_tick(struct payloads *all);
 struct msg *payload_share(struct shard *sh, struct msg *m);
 /* Does the same with the message of a publication. */
 void publication_share_payload(struct shard *sh, struct publication *p);
+/* Makes the message of a publication that has neither one nor a payload yet. False: there is no memory. */
+bool publication_attach_payload(struct shard *sh, struct publication *p, struct bytes payload);
 
 #endif

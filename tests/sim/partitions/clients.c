@@ -120,17 +120,17 @@ void clients_start_publishing(void)
 
 static void flight_send(struct client *c, const struct flight *f)
 {
-    char topic[40], payload[16];
+    char topic[40];
     const int at = f->delay_s ? snprintf(topic, sizeof topic, "$delayed/%u/", f->delay_s) : 0;
     snprintf(topic + at, sizeof topic - (size_t)at, "t/%u", f->topic);
-    snprintf(payload, sizeof payload, "%u", f->message);
     unsigned qos = !f->awaits ? 0 : f->awaits == PUBACK ? 1 : 2;
     world_trace(run.world, "client %u sends %s %u, id %u, QoS %u", c->number,
                 f->awaits == PUBCOMP ? "PUBREL" : "message", f->message, f->id, qos);
     if (f->awaits == PUBCOMP)
         wire_ack(&c->pipe->up, PUBREL, f->id);
     else
-        wire_publish(&c->pipe->up, c->version, topic, payload, qos, false, f->is_repeated, f->id);
+        wire_publish(&c->pipe->up, c->version, topic, payload_text(f->message), qos, false, f->is_repeated,
+                     f->id);
 }
 
 static struct flight *flight_find(struct client *c, uint16_t id)
@@ -234,6 +234,8 @@ static void on_publish(struct client *c, const struct wire_packet *p)
     if (p->qos)
         incoming_add(c, p->id, p->qos == 1 ? PUBACK : PUBREC, number);
     c->received[p->id / 8] |= (uint8_t)((p->qos == 2) << p->id % 8);
+    if (client_role(c->number) != WILL_WATCHER)
+        payload_check(number, p->payload_hash);
     if (client_role(c->number) == WILL_WATCHER)
         judge_will_received(number, p->id);
     else if (!is_repeated)

@@ -13,7 +13,7 @@
 
 static const char usage[] =
     "covey-sim-partitions [--from SEED] [--seeds N] [--trace]\n"
-    "                     [--nodes N] [--partitions N] [--mixed-shards] [--no-ids] [--histories]\n"
+    "                     [--nodes N] [--partitions N] [--mixed-shards] [--no-ids] [--blobs] [--histories]\n"
     "                     [--imports | --breaks | --handovers | --mirrors | --sick]\n"
     "\n"
     "Replicated sessions on Raft under random faults. The seed chooses the number of nodes, the\n"
@@ -22,6 +22,7 @@ static const char usage[] =
     "Without --nodes there are 3 or 5, and without --partitions 4.\n"
     "With --mixed-shards each node has 1, 3, 12 or 20 shards, changing at each start.\n"
     "With --no-ids some clients connect without a client id.\n"
+    "With --blobs some payloads are so large that streams upload them in parts.\n"
     "With --histories there are histories and their readers. It does not go with --mirrors.\n"
     "With --imports the sessions are local at first, and are imported under faults. In 3 seeds of\n"
     "7 a single node grows without faults instead, which duplicates and reorders nothing.\n"
@@ -47,7 +48,7 @@ struct run run;
 static struct {
     uint64_t nodes; /* 0: by the seed */
     uint64_t partitions;
-    bool has_mixed_shards, has_no_ids, has_histories;
+    bool has_mixed_shards, has_no_ids, has_histories, has_blobs;
 } options = {.partitions = WORLD_PARTITIONS};
 
 /* One node is in trouble at a time, or two of five or more. */
@@ -284,6 +285,11 @@ static struct world_timers timers_draw(uint64_t dice)
     t.outbox_memory_bytes = one_of(&dice, (const uint32_t[]){1, 400, 2000, 4 << 20});
     t.journal_cost = one_of(&dice, (const uint32_t[]){0, 16 << 10, 256 << 10, 16 << 20});
     t.slice_size = one_of(&dice, (const uint32_t[]){0, 0, 1, 3});
+    if (run.has_blobs) {
+        t.blob_bytes = 4096;
+        t.piece_bytes = 32000;
+        t.upload_bytes = 16000;
+    }
     return t;
 }
 
@@ -302,6 +308,8 @@ static void world_make(uint64_t seed)
         w->nodes[i].settings.backlogs.groups = &impatient;
         w->nodes[i].settings.backlogs.groups_n = 1;
     }
+    for (uint32_t i = 0; run.has_blobs && i < w->nodes_n; i++)
+        w->nodes[i].settings.outbuf_bytes_max = 16 << 20;
     for (uint32_t i = 0; seed % 5 == 4 && i < w->nodes_n; i++)
         w->nodes[i].settings.share_strategy = SHARE_HASH_TOPIC;
 }
@@ -323,6 +331,7 @@ static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
                        .has_only_breaks = has_only_breaks,
                        .has_sick_node = has_sick_node,
                        .has_mirrors = strcmp(mode, "--mirrors") == 0,
+                       .has_blobs = options.has_blobs,
                        .totals = run.totals,
                        .has_imports = has_imports,
                        .is_growing = has_imports && seed % 7 < 3,
@@ -385,6 +394,8 @@ int main(int argc, char **argv)
             is_tracing = true;
         } else if (strcmp(argv[i], "--mixed-shards") == 0) {
             options.has_mixed_shards = true;
+        } else if (strcmp(argv[i], "--blobs") == 0) {
+            options.has_blobs = true;
         } else if (strcmp(argv[i], "--no-ids") == 0) {
             options.has_no_ids = true;
         } else if (strcmp(argv[i], "--histories") == 0) {

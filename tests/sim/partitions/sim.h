@@ -38,10 +38,11 @@ struct run {
     bool is_growing;         /* then node 0 has all local sessions, and no fault comes during their import */
     bool has_only_breaks;    /* with --breaks no leader changes, and links break for a moment */
     bool has_only_handovers; /* with --handovers leaders change in order, and all clients stay */
-    bool has_mirrors;        /* with --mirrors some messages are delayed, and the others make requests */
-    bool has_sick_node;      /* with --sick there is one fault, and it lasts */
-    uint32_t ailing;         /* nodes that a fault is at work on, a bit each; a cut link has none */
-    uint64_t changed_ms;     /* when a fault last began or ended */
+    bool has_blobs;
+    bool has_mirrors;    /* with --mirrors some messages are delayed, and the others make requests */
+    bool has_sick_node;  /* with --sick there is one fault, and it lasts */
+    uint32_t ailing;     /* nodes that a fault is at work on, a bit each; a cut link has none */
+    uint64_t changed_ms; /* when a fault last began or ended */
     enum { STAGE_LOCAL, STAGE_IMPORTING, STAGE_REPLICATED } stage;
     bool is_ending;           /* no faults and no new messages any more */
     uint64_t troubled_ms;     /* the last time that a node or a link was in trouble */
@@ -177,5 +178,11 @@ void judge_will_received(uint32_t will, uint16_t packet_id);
 const char *judge_missing(void);
 /* Adds what was judged, and what was not, to the totals. */
 void judge_count(void);
+
+/* ---- payloads.c ---- */
+
+/* The result lasts until the next call. */
+const char *payload_text(uint32_t message);
+void payload_check(uint32_t message, uint64_t hash);
 
 #endif

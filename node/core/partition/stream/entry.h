@@ -12,8 +12,10 @@ struct entry {
     struct pending *pending;      /* the publisher's; NULL: nobody waits */
     struct outbox_record *record; /* NULL: it is in memory only */
     uint64_t since_ms;
-    bool was_sent;     /* and the destination keeps no mark of that */
-    bool is_unsettled; /* QoS 1 or 2 in memory only, or its publisher waits: see entry_settle() */
+    uint32_t client_hash; /* of the publisher's client id, which outlasts a session; 0: not known */
+    bool was_sent;        /* and the destination keeps no mark of that */
+    bool goes_whole;      /* the destination has refused its upload */
+    bool is_unsettled;    /* QoS 1 or 2 in memory only, or its publisher waits: see entry_settle() */
 };
 
 static inline struct entry *entry_of(const struct list *link)

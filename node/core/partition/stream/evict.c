@@ -24,13 +24,15 @@ static uint32_t memory_max(const struct send_queue *q)
 
 bool send_queue_is_long(const struct send_queue *q)
 {
-    return memory_max(q) && q->bytes > memory_max(q) && q->destination < DESTINATION_NODE;
+    return memory_max(q) && q->bytes - q->upload.payload_n > memory_max(q) &&
+           q->destination < DESTINATION_NODE;
 }
 
+/* A span reads all records between its numbers, so none of those may have overtaken it. */
 static bool may_evict(const struct send_queue *q, const struct entry *e)
 {
     return e->record && e->record->refs == 1 && !e->is_unsettled && !e->was_sent &&
-           outbox_is_committed(q->source, e->record);
+           e->m->number > q->overtaker && outbox_is_committed(q->source, e->record);
 }
 
 /* Returns the span that has taken the entry's place. */

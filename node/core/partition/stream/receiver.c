@@ -7,6 +7,7 @@
 #include "node/core/envelope.h"
 #include "node/core/partition/broadcast.h"
 #include "node/core/partition/stream/receipts.h"
+#include "node/core/partition/stream/upload_in.h"
 #include "node/core/publication.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
@@ -31,6 +32,7 @@ struct stream_receiver {
     struct high_water_mark *mark;
     struct list arrivals; /* that are not answered, oldest first */
     struct list due_link;
+    struct upload_in upload;
     uint64_t fence; /* the batch that has to be committed before unstored messages are sent again */
 };
 
@@ -56,6 +58,7 @@ static void receiver_free(struct shard *sh, struct stream_receiver *in)
     }
     CHECK(in->mark->receiver == in); /* a source has one stream at a time */
     in->mark->receiver = NULL;
+    blob_writer_close(&in->upload.blob, in->partition);
     list_del(&in->due_link);
     endpoint_close(&sh->partitions->receivers, &in->end);
     free(in);
@@ -77,6 +80,8 @@ static void receiver_answer(struct stream_receiver *in)
         struct arrival_wait *w = container_of(l, struct arrival_wait, link);
         if (!w->is_done)
             break;
+        if (w->number == in->upload.number)
+            blob_writer_close(&in->upload.blob, in->partition);
         number = w->code ? 0 : w->number;
         if (w->code)
             SEND(in->shard, &in->end, answer, .number = w->number, .reason = w->code);
@@ -281,7 +286,7 @@ static void publish_take(struct shard *sh, struct stream_receiver *in, const str
 {
     const struct message_publish *m = &message->publish;
     const struct publish_entry *e = &m->envelope;
-    if (!in || (in->partition && !in->partition->has_room && (e->qos || e->once))) {
+    if (!in || (in->partition && !in->partition->has_room && (e->qos || e->once) && !m->is_uploaded)) {
         stream_refuse(sh, message);
         return;
     }
@@ -292,6 +297,10 @@ static void publish_take(struct shard *sh, struct stream_receiver *in, const str
     /* A node's own marks end with its process, so it may have had a message from before its start. */
     if (m->has_age && !e->group.n && m->age_ms > sh->now_ms - sh->partitions->started_ms)
         p.look |= DELIVER_BEFORE_START;
+    if (m->is_uploaded && !upload_in_attach(&in->upload, in->partition, m->number, &p)) {
+        stream_refuse(sh, message);
+        return;
+    }
     struct arrival_wait *w = mem_alloc(sizeof *w);
     *w = (struct arrival_wait){.receiver = in, .number = m->number};
     list_push(&in->arrivals, &w->link);
@@ -308,6 +317,16 @@ static void publish_take(struct shard *sh, struct stream_receiver *in, const str
     publication_fini(sh, &p);
 }
 
+static void receiver_take(struct shard *sh, struct stream_receiver *in, const struct shard_message *m)
+{
+    if (m->kind == MESSAGE_PUBLISH)
+        publish_take(sh, in, m);
+    else if (in && in->partition)
+        upload_in_take(&in->upload, in->partition, m);
+    else
+        stream_refuse(sh, m);
+}
+
 /* A message that waits, see partition_holds_messages(). The windows of the sources bound their number. */
 struct held_message {
     struct list link;
@@ -319,9 +338,9 @@ void stream_on_publish(struct shard *sh, const struct shard_message *m)
 {
     struct stream_receiver *in = receiver_find(sh, m);
     struct partition *p = in ? in->partition : NULL;
-    sh->partitions->traffic[m->peer].received++;
+    sh->partitions->traffic[m->peer].received += m->kind == MESSAGE_PUBLISH;
     if (!p || (!partition_holds_messages(p) && list_is_empty(&p->held))) {
-        publish_take(sh, in, m);
+        receiver_take(sh, in, m);
         return;
     }
     struct held_message *h = mem_alloc(sizeof *h + m->encoded.n);
@@ -337,7 +356,7 @@ void streams_resume(struct partition *p)
     struct list *l;
     while (!partition_holds_messages(p) && (l = list_pop(&p->held))) {
         struct held_message *h = container_of(l, struct held_message, link);
-        publish_take(p->shard, receiver_find(p->shard, &h->m), &h->m);
+        receiver_take(p->shard, receiver_find(p->shard, &h->m), &h->m);
         free(h);
     }
 }

@@ -10,7 +10,9 @@
 #include "node/core/envelope.h"
 #include "node/core/note.h"
 #include "node/core/partition/message.h"
+#include "node/core/partition/stream/overtake.h"
 #include "node/core/partition/stream/sender.h"
+#include "node/core/partition/stream/upload.h"
 #include "node/core/partition/tunnel/state.h"
 #include "node/core/publication.h"
 #include "node/core/roam/forward.h"
@@ -66,13 +68,14 @@ static void entry_finish(struct send_queue *q, struct entry *e, enum reason code
     pending_answer(q->source->shard, pending, code);
 }
 
-static void entry_send(struct send_queue *q, struct entry *e)
+static void entry_send(struct send_queue *q, struct entry *e, bool is_uploaded)
 {
     struct shard *sh = q->source->shard;
     const struct partition *p = q->source->partition;
     const struct msg *msg = e->m->msg;
     CHECK(!e->record || outbox_is_committed(q->source, e->record));
     struct publish_entry out = envelope_of_msg(msg, sh->wall_ms);
+    out.payload.n = is_uploaded ? 0 : out.payload.n;
     out.filter = e->m->pick.filter;
     out.group = e->m->pick.group;
     out.once = out.qos == 2 || e->record;
@@ -88,7 +91,7 @@ static void entry_send(struct send_queue *q, struct entry *e)
     const uint64_t age_ms = sh->wall_ms > msg->created_ms ? sh->wall_ms - msg->created_ms : 0;
     SEND(sh, &q->end, publish, .number = e->m->number, .is_fence = is_fence, .is_repeat = is_repeat,
          .origin = origin, .pick = pick_word(&e->m->pick), .envelope = out, .has_age = has_age,
-         .delayed_id = has_age ? age_ms : e->m->delayed_id);
+         .is_uploaded = is_uploaded, .delayed_id = has_age ? age_ms : e->m->delayed_id);
     e->was_sent |= !out.once;
     if (msg->payload_n > LARGE_BYTES)
         q->busy_until_ms = sh->now_ms + (q->sent_bytes + msg->payload_n) / LARGE_BYTES_A_MS;
@@ -108,7 +111,7 @@ static void send_queue_log(const struct send_queue *q, const char *event)
 
 static void send_queue_relieve(struct send_queue *q)
 {
-    if (!q->has_congested || (q->end.id && q->bytes > CONGESTED_BYTES / 2))
+    if (!q->has_congested || (q->end.id && q->bytes - q->upload.payload_n > CONGESTED_BYTES / 2))
         return;
     q->has_congested = false;
     forward_resume(q->source->shard);
@@ -120,13 +123,31 @@ static bool entry_is_expired(const struct shard *sh, const struct entry *e)
            (e->m->is_repeat || e->m->is_loaded || sh->now_ms - e->since_ms >= EXPIRY_UNIT_MS);
 }
 
+static bool send_queue_is_paused(const struct send_queue *q)
+{
+    return q->destination < DESTINATION_NODE &&
+           q->source->shard->partitions->leaders[q->destination].paused_until_ms;
+}
+
+static void entry_dispatch(struct send_queue *q, struct entry *e, bool is_expired, bool is_uploaded)
+{
+    if (is_expired || (e->was_sent && !e->m->msg->qos)) { /* QoS 0 is sent at most once */
+        q->source->shard->counters.v[C_DROPPED_EXPIRED] += is_expired;
+        entry_finish(q, e, RC_SUCCESS);
+        return;
+    }
+    entry_send(q, e, is_uploaded);
+    list_del(&e->link);
+    list_push(&q->sent, &e->link);
+    q->sent_bytes += msg_size(e->m->msg);
+}
+
 void send_queue_pump(struct send_queue *q)
 {
     struct entry *e;
-    if (q->destination < DESTINATION_NODE &&
-        q->source->shard->partitions->leaders[q->destination].paused_until_ms)
+    if (send_queue_is_paused(q))
         return;
-    while (q->end.id && q->sent_bytes < WINDOW_BYTES && (e = first_of(&q->unsent))) {
+    while (q->end.id && (q->sent_bytes < WINDOW_BYTES || q->upload.payload_n) && (e = first_of(&q->unsent))) {
         if (!e->m) {
             if (span_reload(q, e))
                 continue;
@@ -135,16 +156,16 @@ void send_queue_pump(struct send_queue *q)
         if (e->record && !outbox_is_committed(q->source, e->record))
             return;
         const bool is_expired = entry_is_expired(q->source->shard, e); /* [MQTT-3.3.2-5] */
-        if (is_expired || (e->was_sent && !e->m->msg->qos)) {          /* QoS 0 is sent at most once */
-            q->source->shard->counters.v[C_DROPPED_EXPIRED] += is_expired;
-            entry_finish(q, e, RC_SUCCESS);
-            continue;
-        }
-        entry_send(q, e);
-        list_del(&e->link);
-        list_push(&q->sent, &e->link);
-        q->sent_bytes += msg_size(e->m->msg);
+        const bool has_upload = q->upload.payload_n || upload_is_wanted(q, e);
+        if (has_upload && !is_expired && !upload_step(q, e))
+            break;
+        if (has_upload)
+            (is_expired ? upload_cancel : upload_end)(q);
+        entry_dispatch(q, e, is_expired, has_upload);
     }
+    for (struct list *at = NULL;
+         q->upload.payload_n && q->sent_bytes < WINDOW_BYTES && (e = overtake_next(q, &at));)
+        entry_dispatch(q, e, entry_is_expired(q->source->shard, e), false);
 }
 
 static void send_queue_close(struct send_queue *q)
@@ -152,6 +173,8 @@ static void send_queue_close(struct send_queue *q)
     endpoint_close(&q->source->shard->partitions->send_queues, &q->end);
     list_splice(&q->sent, &q->unsent);
     list_splice(&q->unsent, &q->sent);
+    overtake_undo(q);
+    upload_end(q);
     q->sent_bytes = q->fenced = 0;
     send_queue_relieve(q);
 }
@@ -185,15 +208,10 @@ void send_queue_open(struct send_queue *q)
     send_queue_pump(q);
 }
 
-static const struct entry *send_queue_oldest(const struct send_queue *q)
-{
-    return first_of(list_is_empty(&q->sent) ? &q->unsent : &q->sent);
-}
-
 static bool send_queue_is_overdue(const struct send_queue *q)
 {
     const struct shard *sh = q->source->shard;
-    const struct entry *e = send_queue_oldest(q);
+    const struct entry *e = first_of(list_is_empty(&q->sent) ? &q->unsent : &q->sent);
     /* Nobody is elected in place of a node's local sessions, so there is nothing to wait for. */
     const bool is_unlinked = q->destination >= DESTINATION_NODE &&
                              sh->partitions->links[q->destination - DESTINATION_NODE].state != PEER_LINK_UP;
@@ -302,8 +320,22 @@ void send_queue_push(struct send_queue *q, struct stream_message *m, struct outb
 
 bool send_queue_has_older(const struct send_queue *q, uint64_t time_ms)
 {
-    const struct entry *e = send_queue_oldest(q);
-    return e && e->since_ms <= time_ms;
+    list_each (at, &q->sent)
+        if (entry_of(at)->since_ms <= time_ms)
+            return true;
+    return !list_is_empty(&q->unsent) && first_of(&q->unsent)->since_ms <= time_ms;
+}
+
+/* Whether the only unsent message is being uploaded, and is in no outbox. It counts as sent. */
+static bool send_queue_only_uploads(const struct send_queue *q)
+{
+    return q->upload.payload_n && q->unsent.next == q->unsent.prev && !first_of(&q->unsent)->record &&
+           !send_queue_is_paused(q);
+}
+
+bool send_queue_is_answered(const struct send_queue *q)
+{
+    return list_is_empty(&q->sent) && !send_queue_only_uploads(q);
 }
 
 void send_queue_tick(struct send_queue *q)
@@ -323,7 +355,7 @@ static bool entry_may_spill_qos0(const struct send_queue *q, const struct entry 
 
 void send_queue_spill(struct send_queue *q)
 {
-    if (list_is_empty(&q->unsent))
+    if (list_is_empty(&q->unsent) || send_queue_only_uploads(q))
         return;
     send_queue_settle(q); /* with the unanswered messages, or the outbox would have newer ones only */
     list_each (at, &q->unsent)
@@ -373,7 +405,7 @@ void send_queue_publish(struct send_queue *q, struct publication *p, struct stre
                         struct outbox_record *record)
 {
     struct shard *sh = q->source->shard;
-    bool is_congested = q->bytes > CONGESTED_BYTES;
+    bool is_congested = q->bytes - q->upload.payload_n > CONGESTED_BYTES;
     if (!record && !p->m.qos && is_congested && (!q->end.id || !p->conn)) {
         COUNT(sh, DROPPED_PEER_FULL);
         note_message(sh, p, JOURNAL_LINK_FULL, NULL);
@@ -392,15 +424,17 @@ void send_queue_publish(struct send_queue *q, struct publication *p, struct stre
     CHECK(list_is_empty(&q->unsent) || !entry_of(q->unsent.prev)->m ||
           entry_of(q->unsent.prev)->m->number < m->number);
     send_queue_push(q, m, record, publisher_wait(q, p, record));
+    entry_of(q->unsent.prev)->client_hash = (uint32_t)p->client_hash;
     p->receivers++;
-    if (is_overdue) {
+    if (is_overdue)
         send_queue_settle(q);
-    } else if (is_congested && q->end.id && p->conn) {
+    is_congested = is_congested && !is_overdue && q->end.id && p->conn;
+    send_queue_open(q);
+    send_queue_pump(q);
+    if (is_congested && q->overtaker != m->number) {
         q->has_congested = true;
         conn_congest(p->conn);
     }
-    send_queue_open(q);
-    send_queue_pump(q);
 }
 
 /* ---- answers ---- */
@@ -418,12 +452,25 @@ void stream_on_answer(struct shard *sh, const struct shard_message *m)
         return;
     list_each_safe (at, &q->sent) {
         struct entry *e = container_of(at, struct entry, link);
-        if (e->m->number > m->answer.number)
+        const bool is_last = e->m->number == m->answer.number;
+        if (e->m->number > m->answer.number && e->m->number > q->overtaker)
             break;
         q->sent_bytes -= msg_size(e->m->msg);
-        entry_finish(q, e, e->m->number == m->answer.number ? (enum reason)m->answer.reason : RC_SUCCESS);
+        entry_finish(q, e, is_last ? (enum reason)m->answer.reason : RC_SUCCESS);
+        if (is_last)
+            break;
     }
     CHECK(list_is_empty(&q->sent) == (q->sent_bytes == 0));
+    send_queue_pump(q);
+    send_queue_relieve(q);
+}
+
+void stream_on_uploaded(struct shard *sh, const struct shard_message *m)
+{
+    struct send_queue *q = send_queue_find(sh, m);
+    if (!q)
+        return;
+    upload_on_answer(q, &m->uploaded);
     send_queue_pump(q);
     send_queue_relieve(q);
 }

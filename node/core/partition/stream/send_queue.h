@@ -10,6 +10,15 @@
 struct pending;
 struct publication;
 
+/* Of the payload of a send queue's first unsent entry, see upload.h. */
+struct upload {
+    uint32_t payload_n; /* 0: there is none */
+    uint32_t sent;
+    bool is_awaited;       /* the answer to the last part */
+    uint64_t examined;     /* the entries up to this number may not overtake, see overtake.h */
+    struct uidset waiting; /* the hashes of their publishers and topics */
+};
+
 struct send_queue {
     struct endpoint end;
     struct source *source;
@@ -21,6 +30,8 @@ struct send_queue {
     uint32_t unsettled;     /* entries */
     uint64_t fenced;        /* source.tunnels + 1 when the stream last had a fence; 0: it has had none */
     bool has_congested;
+    uint64_t overtaker; /* the highest number that was sent before a lower one */
+    struct upload upload;
 };
 
 /* Made when it is first needed. */
@@ -46,6 +57,8 @@ void send_queue_tick(struct send_queue *q);
 void send_queue_spill(struct send_queue *q);
 /* The destination is gone, and its messages count as answered. The stream is closed. */
 void send_queue_discard(struct send_queue *q);
+/* Whether no message is on its way that only an answer would make safe. */
+bool send_queue_is_answered(const struct send_queue *q);
 bool send_queue_has_older(const struct send_queue *q, uint64_t time_ms);
 
 /* The reference of pending, which may be NULL, waits until the outbox has all that was put so far. */

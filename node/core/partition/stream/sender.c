@@ -135,7 +135,7 @@ void source_spill(struct source *s)
 bool source_is_answered(const struct source *s)
 {
     for (uint32_t i = 0; i < DESTINATIONS; i++)
-        if (s->send_queues[i] && !list_is_empty(&s->send_queues[i]->sent))
+        if (s->send_queues[i] && !send_queue_is_answered(s->send_queues[i]))
             return false;
     return true;
 }
