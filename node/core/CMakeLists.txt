@@ -133,6 +133,10 @@ covey_library(NAME node_core SOURCES
   partition/stream/route.c
   partition/tunnel/tunnel.c
   partition/tunnel/tunnel_open.c
+  partition/tunnel/tunnel_out.c
+  partition/tunnel/transfer.c
+  partition/tunnel/payload_budget.c
+  partition/tunnel/edge_cache.c
   points.c
   publication.c
   publication_route.c

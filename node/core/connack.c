@@ -4,6 +4,7 @@
 #include "node/core/access/enhanced.h"
 #include "node/core/conn_i.h"
 #include "node/core/refusals.h"
+#include "node/core/partition/tunnel/tunnel_out.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -96,6 +97,8 @@ struct held_connack {
 static void take_back(struct conn *c, const struct held_connack *h)
 {
     c->session->is_unheard |= h->is_new; /* it is told of a new session when it comes again [MQTT-3.2.2-3] */
+    if (c->is_tunnel)
+        tunnel_payloads_free(tunnel_of(c));
     outbuf_fini(&c->out, &c->shard->outpool);
     c->state = CONN_NEW; /* as far as the client knows [MQTT-3.14.0-1] */
     connect_refuse(c, RC_SERVER_UNAVAILABLE, "The old session could not be deleted");

@@ -9,6 +9,7 @@
 #include "node/core/roam/forward.h"
 #include "node/core/roam/handoff.h"
 #include "node/core/note.h"
+#include "node/core/partition/tunnel/payload_budget.h"
 #include "node/core/publish_out.h"
 #include "node/core/retain/retained.h"
 #include "node/core/session/persist.h"
@@ -95,7 +96,9 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
     if (!s->q)
         s->q = sendq_new(1);
     struct sendq *q = s->q;
-    bool now = may_now && how->qos && can_send_now(s, p) &&
+    const bool lacks_budget = unlikely(p->m.payload.n >= OUTBUF_REF_MIN) && how->qos && s->conn &&
+                              s->conn->is_tunnel && !payload_budget_admits(s->conn, p->m.payload);
+    bool now = may_now && !lacks_budget && how->qos && can_send_now(s, p) &&
                (!persistent || (!is_held(s, how) && persist_reserve(s)));
     if (!now && queue_refuses(p, s, how->qos))
         return false;
@@ -106,8 +109,10 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
         return false;
     uint64_t seq = q->next;
     /* What is in flight has to be in the window, however long a client that withholds one acknowledgement
-     * makes it. */
-    struct slot *slot = sendq_push(q, persistent && !now ? session_window_max(s) : UINT32_MAX);
+     * makes it. A message outside of the window leaves the memory once it is stored. */
+    struct slot *slot = sendq_push(q, !persistent || now ? UINT32_MAX
+                                      : lacks_budget     ? 0
+                                                         : session_window_max(s));
     slot->msg = m ? msg_ref(m) : NULL;
     slot->qos = how->qos & 3;
     slot->retain = how->retain;

@@ -2,7 +2,7 @@
 #include "node/core/publish_out.h"
 
 #include "node/core/conn_i.h"
-#include "node/core/partition/tunnel/state.h"
+#include "node/core/partition/tunnel/tunnel_out.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
 #include "node/core/publication.h"
@@ -214,7 +214,9 @@ static bool publish_own(struct shard *sh, struct conn *c, struct publication *p,
         alias_use(sh, c, &o);
         size = publish_size(c->version, &o);
     }
-    bool is_there = is_in_input(sh, c, p);
+    const bool is_shared =
+        unlikely(o.payload.n >= OUTBUF_REF_MIN) && c->is_tunnel && tunnel_shares(tunnel_of(c), o.payload.n);
+    bool is_there = !is_shared && is_in_input(sh, c, p);
     struct msg *m = !is_there && o.payload.n >= OUTBUF_REF_MIN ? publication_msg(sh, p) : NULL;
     uint8_t *b = outbuf_reserve(&c->out, &sh->outpool, is_there || m ? size - o.payload.n : size);
     b = encode_publish_head(b, c->version, &o);
@@ -227,6 +229,8 @@ static bool publish_own(struct shard *sh, struct conn *c, struct publication *p,
         count_out(sh, c, p, size, how);
         return true;
     }
+    if (is_shared && m)
+        tunnel_share(tunnel_of(c), m, size, how->qos);
     count_for_conn(sh, c, p, size, how);
     sh->partitions->traffic[tunnel_of(c)->end.peer].sent++;
     return true;

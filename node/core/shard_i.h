@@ -201,6 +201,7 @@ struct node {
     uint64_t route_generations[PARTITIONS_MAX];
     struct roster_entry roster[PEERS_MAX];    /* by number, as of the start */
     uint64_t queue_excess_bytes[QUEUE_POOLS]; /* see queue/budget.h; atomic */
+    uint64_t transfer_bytes[PEERS_MAX + 1];   /* by link, see partition/tunnel/transfer.h; atomic */
     uint64_t history_readers[1024];           /* see history/reader_count.c; atomic */
 };
 

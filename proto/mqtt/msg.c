@@ -105,9 +105,15 @@ struct msg *msg_new_sharing(const struct msg *m, struct msg *owner)
     memcpy((char *)copy + sizeof m->refs, (const char *)m + sizeof m->refs, sizeof *m - sizeof m->refs);
     copy->refs = 1;
     copy->shares_payload = true;
+    copy->payload_n = owner->payload_n;
     msg_ref(owner);
     memcpy(bytes_put(copy->data, bytes_of(m->data, own_n)), &owner, sizeof(struct msg *));
     return copy;
+}
+
+struct msg *msg_new_owner(uint32_t payload_n)
+{
+    return msg_alloc(NULL, 0, 0, payload_n);
 }
 
 struct msg *msg_ref(struct msg *m)

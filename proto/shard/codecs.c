@@ -167,6 +167,28 @@ CODEC packets_codec(struct codec *c, struct message_packets *m)
     body_rest(c, &m->packets);
 }
 
+CODEC shared_publish_codec(struct codec *c, struct message_shared_publish *m)
+{
+    body_u64(c, &m->payload);
+    packets_codec(c, &m->head);
+    c->is_malformed |= !m->payload;
+}
+
+CODEC payload_piece_codec(struct codec *c, struct message_payload_piece *m)
+{
+    enum { MQTT_LENGTH_END = 1 << 28 };
+    body_u32(c, &m->size);
+    body_u32(c, &m->offset);
+    body_rest(c, &m->bytes);
+    c->is_malformed |= m->size >= MQTT_LENGTH_END;
+}
+
+CODEC payload_written_codec(struct codec *c, struct message_payload_written *m)
+{
+    code_flag(c, 1, &m->is_missing);
+    number_u64(c, &m->refs);
+}
+
 CODEC close_codec(struct codec *c, struct message_close *m)
 {
     code_u8(c, &m->reason);

@@ -194,6 +194,24 @@ struct message_leader_reset {
     bool is_unused; /* the shard has done nothing for the tunnel */
 };
 
+/* ---- large payloads for tunnels, see node/core/partition/tunnel/transfer.h. These need
+ * RPC_FEATURE_SHARED_PAYLOADS. The id names the transfer, and in the first one the tunnel. ---- */
+
+struct message_shared_publish {
+    struct message_packets head; /* one PUBLISH without its payload */
+    uint64_t payload;            /* the id of a transfer whose pieces have all been sent */
+};
+struct message_payload_piece {
+    uint32_t size; /* of the whole payload */
+    uint32_t offset;
+    struct bytes bytes;
+};
+/* No connection of the edge holds the payload. */
+struct message_payload_written {
+    bool is_missing; /* the edge does not have it */
+    uint64_t refs;   /* how many MESSAGE_SHARED_PUBLISH have named it so far */
+};
+
 /* ---- imports of local sessions ---- */
 
 struct message_import {
@@ -304,62 +322,68 @@ struct message_history_page {
 };
 
 /* X(number on the wire, KIND, name, struct and codec). A released number is never used for anything else. */
-#define SHARD_MESSAGES(X)                                 \
-    X(1, ROUTES, routes, routes)                          \
-    X(2, ROUTE_CHANGES, route_changes, routes)            \
-    X(3, ROUTES_ACK, routes_ack, routes_ack)              \
-    X(4, STREAM_OPEN, stream_open, stream_open)           \
-    X(5, PUBLISH, publish, publish)                       \
-    X(6, ANSWER, answer, answer)                          \
-    X(7, STREAM_RESET, stream_reset, empty)               \
-    X(8, ASK, ask, ask)                                   \
-    X(9, OPEN, open, open)                                \
-    X(10, DISCARD, discard, open)                         \
-    X(11, REOPEN, reopen, reopen)                         \
-    X(12, PACKET, packet, packet)                         \
-    X(13, END, end, end)                                  \
-    X(14, EDGE_CREDIT, edge_credit, credit)               \
-    X(15, EDGE_RESET, edge_reset, empty)                  \
-    X(16, NAMED, named, named)                            \
-    X(17, DISCARDED, discarded, empty)                    \
-    X(18, PACKETS, packets, packets)                      \
-    X(19, CLOSE, close, close)                            \
-    X(20, LEADER_CREDIT, leader_credit, credit)           \
-    X(21, LEADER_RESET, leader_reset, leader_reset)       \
-    X(22, IMPORT, import, import)                         \
-    X(23, IMPORTS_DONE, imports_done, imports_done)       \
-    X(24, IMPORTED, imported, imported)                   \
-    X(25, FLUSH, flush, flush)                            \
-    X(26, FLUSHED, flushed, flushed)                      \
-    X(27, MIRROR, mirror, mirror)                         \
-    X(28, MIRRORED, mirrored, mirrored)                   \
-    X(29, RELEASE, release, release)                      \
-    X(30, JOIN, join, join)                               \
-    X(31, JOB_DONE, job_done, job_done)                   \
-    X(32, LEAVE, leave, leave)                            \
-    X(33, JOB, job, job)                                  \
-    X(34, BACKLOG_RESET, backlog_reset, empty)            \
-    X(35, JUDGED, judged, judged)                         \
-    X(36, WITHHELD, withheld, withheld)                   \
-    X(37, ACL_DIGEST, acl_digest, acl_digest)             \
-    X(38, RESIGNED, resigned, resigned)                   \
-    X(39, CLOCK, clock, clock)                            \
-    X(40, JOB_QOS0, job_qos0, job)                        \
-    X(41, RESIGNING, resigning, resigned)                 \
-    X(42, NOTED, noted, noted)                            \
-    X(43, SYNC, sync, empty)                              \
-    X(44, SYNCED, synced, empty)                          \
-    X(45, INJECTED, injected, injected)                   \
-    X(46, RIGHTS, rights, rights)                         \
-    X(47, ROUTES_DIGEST, routes_digest, routes_digest)    \
-    X(48, ROUTES_FETCH, routes_fetch, routes_ack)         \
-    X(49, ROUTES_PAGE, routes_page, routes)               \
-    X(50, ROUTES_END, routes_end, routes)                 \
-    X(51, HISTORY_READ, history_read, history_read)       \
-    X(52, HISTORY_DELETE, history_delete, history_delete) \
-    X(53, HISTORY_PAGE, history_page, history_page)       \
-    X(54, VERIFY, verify, verify)                         \
-    X(61, UPLOAD, upload, upload)                         \
+#define SHARD_MESSAGES(X)                                    \
+    X(1, ROUTES, routes, routes)                             \
+    X(2, ROUTE_CHANGES, route_changes, routes)               \
+    X(3, ROUTES_ACK, routes_ack, routes_ack)                 \
+    X(4, STREAM_OPEN, stream_open, stream_open)              \
+    X(5, PUBLISH, publish, publish)                          \
+    X(6, ANSWER, answer, answer)                             \
+    X(7, STREAM_RESET, stream_reset, empty)                  \
+    X(8, ASK, ask, ask)                                      \
+    X(9, OPEN, open, open)                                   \
+    X(10, DISCARD, discard, open)                            \
+    X(11, REOPEN, reopen, reopen)                            \
+    X(12, PACKET, packet, packet)                            \
+    X(13, END, end, end)                                     \
+    X(14, EDGE_CREDIT, edge_credit, credit)                  \
+    X(15, EDGE_RESET, edge_reset, empty)                     \
+    X(16, NAMED, named, named)                               \
+    X(17, DISCARDED, discarded, empty)                       \
+    X(18, PACKETS, packets, packets)                         \
+    X(19, CLOSE, close, close)                               \
+    X(20, LEADER_CREDIT, leader_credit, credit)              \
+    X(21, LEADER_RESET, leader_reset, leader_reset)          \
+    X(22, IMPORT, import, import)                            \
+    X(23, IMPORTS_DONE, imports_done, imports_done)          \
+    X(24, IMPORTED, imported, imported)                      \
+    X(25, FLUSH, flush, flush)                               \
+    X(26, FLUSHED, flushed, flushed)                         \
+    X(27, MIRROR, mirror, mirror)                            \
+    X(28, MIRRORED, mirrored, mirrored)                      \
+    X(29, RELEASE, release, release)                         \
+    X(30, JOIN, join, join)                                  \
+    X(31, JOB_DONE, job_done, job_done)                      \
+    X(32, LEAVE, leave, leave)                               \
+    X(33, JOB, job, job)                                     \
+    X(34, BACKLOG_RESET, backlog_reset, empty)               \
+    X(35, JUDGED, judged, judged)                            \
+    X(36, WITHHELD, withheld, withheld)                      \
+    X(37, ACL_DIGEST, acl_digest, acl_digest)                \
+    X(38, RESIGNED, resigned, resigned)                      \
+    X(39, CLOCK, clock, clock)                               \
+    X(40, JOB_QOS0, job_qos0, job)                           \
+    X(41, RESIGNING, resigning, resigned)                    \
+    X(42, NOTED, noted, noted)                               \
+    X(43, SYNC, sync, empty)                                 \
+    X(44, SYNCED, synced, empty)                             \
+    X(45, INJECTED, injected, injected)                      \
+    X(46, RIGHTS, rights, rights)                            \
+    X(47, ROUTES_DIGEST, routes_digest, routes_digest)       \
+    X(48, ROUTES_FETCH, routes_fetch, routes_ack)            \
+    X(49, ROUTES_PAGE, routes_page, routes)                  \
+    X(50, ROUTES_END, routes_end, routes)                    \
+    X(51, HISTORY_READ, history_read, history_read)          \
+    X(52, HISTORY_DELETE, history_delete, history_delete)    \
+    X(53, HISTORY_PAGE, history_page, history_page)          \
+    X(54, VERIFY, verify, verify)                            \
+    X(55, SHARED_PUBLISH, shared_publish, shared_publish)    \
+    X(56, PAYLOAD_PIECE, payload_piece, payload_piece)       \
+    X(57, PAYLOAD_CREDIT, payload_credit, credit)            \
+    X(58, PAYLOAD_WRITTEN, payload_written, payload_written) \
+    X(59, PAYLOAD_DROP, payload_drop, empty)                 \
+    X(60, RECLAIM, reclaim, empty)                           \
+    X(61, UPLOAD, upload, upload)                            \
     X(62, UPLOADED, uploaded, uploaded)
 
 enum message_kind {

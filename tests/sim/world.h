@@ -45,6 +45,7 @@ struct world_timers {
     uint32_t blob_bytes, journal_cost;                                   /* as in struct node_conf */
     uint32_t election_ms, lead_back_ms, log_bytes;                       /* see struct multiraft_conf */
     bool has_rounds;
+    struct payload_conf payloads;
 };
 
 /* A world with the product's default timers. */

@@ -97,6 +97,7 @@ static struct partition_conf partitions_of(const struct world_node *n)
                                    .upload_bytes = n->world->timers.upload_bytes,
                                    .outbox_memory_bytes = n->world->timers.outbox_memory_bytes,
                                    .slice_size = n->world->timers.slice_size,
+                                   .payloads = n->world->timers.payloads,
                                    .takeover_ms = 20000,
                                    .replicator = n->replicator};
 }

@@ -7,6 +7,7 @@
 #include "node/core/history/reader_filter.h"
 #include "node/core/note.h"
 #include "node/core/refusals.h"
+#include "node/core/session/payloads.h"
 #include "node/core/session/session_tenant.h"
 #include "node/core/subscribe.h"
 
@@ -44,12 +45,15 @@ static void reader_free(struct history_reader *r)
     if (r->conn->session)
         TELL(r->conn->shard, reader_ended, .session = r->conn->session);
     suback_release(r);
-    free(r->page);
+    msg_unref(r->page);
     free(r);
 }
 
 static void page_keep(struct history_reader *r, const struct history_page *page)
 {
+    r->page = page->messages.n ? msg_new(&(struct message_in){.payload = page->messages}, 0, 0) : NULL;
+    if (page->messages.n && !r->page)
+        return; /* a tick asks for the page again */
     r->query.from = (struct history_from){HISTORY_FROM_POSITION, page->position};
     r->query.waits = page->end != HISTORY_PAGE_MORE;
     r->has_gap |= page->has_gap;
@@ -59,8 +63,9 @@ static void page_keep(struct history_reader *r, const struct history_page *page)
         history_reader_advance(r);
         return;
     }
-    r->page = mem_dup(page->messages.p, page->messages.n);
-    r->unread = cursor_of(bytes_of(r->page, page->messages.n));
+    if (page->messages.n >= READER_SHARED_BYTES + READER_SHARED_BYTES / 4) /* above an ordinary full page */
+        r->page = payload_share(r->conn->shard, r->page);
+    r->unread = cursor_of(msg_payload(r->page));
     r->page_ms = r->conn->shard->wall_ms;
     /* The readers of a connection take turns by pages. */
     *reader_place(r->conn, r) = r->next;
@@ -111,7 +116,7 @@ static void reader_ask(struct history_reader *r)
 
 void history_reader_advance(struct history_reader *r)
 {
-    free(r->page);
+    msg_unref(r->page);
     r->page = NULL;
     r->position = r->query.from.value;
     reader_ask(r);

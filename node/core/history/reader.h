@@ -11,6 +11,9 @@
 struct suback;
 struct subscribe_item;
 
+/* The readers of a shard share one copy of a page, or of a payload, of this size. */
+enum { READER_SHARED_BYTES = 256 << 10 };
+
 struct history_reader {
     struct list link;            /* in the shard's readers */
     struct history_reader *next; /* of the same connection */
@@ -22,7 +25,7 @@ struct history_reader {
     struct history_request *request; /* NULL: none is in flight */
     enum history_result result;      /* of the last request */
     uint64_t asked_ms;
-    uint8_t *page; /* NULL: it holds none */
+    struct msg *page; /* whose payload is the page; NULL: it holds none */
     struct cursor unread;
     uint64_t page_ms; /* the node's own time when the page came */
     struct {

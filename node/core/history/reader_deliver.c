@@ -6,6 +6,7 @@
 #include "node/core/mount.h"
 #include "node/core/note.h"
 #include "node/core/publish_out.h"
+#include "node/core/session/payloads.h"
 #include "proto/base/rfc3339.h"
 #include "proto/mqtt/props_write.h"
 
@@ -56,7 +57,7 @@ static bool message_queue(struct history_reader *r, struct history_message *m)
         return false;
     s->q = s->q ? s->q : sendq_new(1);
     struct slot *slot = sendq_push(s->q, UINT32_MAX);
-    slot->msg = msg;
+    slot->msg = msg->payload_n < READER_SHARED_BYTES ? msg : payload_share(s->shard, msg);
     slot->qos = r->qos & 1;
     slot->is_of_history = 1;
     slot_ids_set(slot, &r->subscription_id, r->subscription_id != 0);

@@ -24,7 +24,10 @@
 #include "node/core/partition/announce.h"
 #include "node/core/partition/clock.h"
 #include "node/core/partition/tunnel/edge.h"
+#include "node/core/partition/tunnel/edge_cache.h"
 #include "node/core/partition/tunnel/edge_set.h"
+#include "node/core/partition/tunnel/payload_budget.h"
+#include "node/core/partition/tunnel/transfer.h"
 #include "node/core/partition/import/flush.h"
 #include "node/core/partition/import/import_in.h"
 #include "node/core/partition/import/import_out.h"
@@ -56,6 +59,7 @@ void partitions_init(struct shard *sh)
     all->awaits_routes = all->holds_tunnels = true;
     list_init(&all->receivers_due);
     edges_init(sh);
+    transfers_init(sh);
     list_init(&all->listeners);
     endpoints_init(&all->send_queues);
     endpoints_init(&all->receivers);
@@ -86,6 +90,7 @@ void partitions_fini(struct shard *sh)
     for (uint32_t i = 0; i < sh->node->conf.partitions.count; i++)
         partition_fini(sh, i);
     edges_fini(sh);
+    transfers_fini(sh);
     importer_fini(sh);
     import_pause_fini(sh);
     mirror_fini(sh);
@@ -184,6 +189,7 @@ void partitions_tick(struct shard *sh)
     routes_await(sh);
     acl_digests_tick(sh);
     edges_tick(sh);
+    payload_budget_tick(sh);
     importer_tick(sh);
     import_pause_update(sh);
     mirror_tick(sh);
@@ -237,6 +243,8 @@ void partitions_end_turn(struct shard *sh)
     if (!list_is_empty(&sh->dirty))
         return;
     stream_receivers_answer(sh);
+    if (unlikely(!list_is_empty(&sh->partitions->cached_in_use)))
+        edge_cache_report(sh, CACHE_CHECKS_A_TURN);
     mirror_end_turn(sh);
     frames_post(sh);
     slice_call(sh);
@@ -286,6 +294,8 @@ static void endpoints_break(struct shard *sh, uint32_t peer)
     }
     stream_receivers_on_break(sh, peer);
     edges_on_break(sh);
+    edge_cache_clear(sh, peer);
+    transfers_on_break(sh, peer);
     source_on_break(&sh->partitions->local, peer);
     for (uint32_t i = 0; i < sh->node->conf.partitions.count; i++)
         if (sh->partitions->loading[i])
@@ -426,6 +436,12 @@ static void (*const handlers[MESSAGE_KINDS])(struct shard *sh, const struct shar
     [MESSAGE_VERIFY] = edge_on_message,
     [MESSAGE_DISCARDED] = edge_on_message,
     [MESSAGE_PACKETS] = edge_on_message,
+    [MESSAGE_SHARED_PUBLISH] = edge_on_shared_publish,
+    [MESSAGE_PAYLOAD_PIECE] = edge_cache_on_piece,
+    [MESSAGE_PAYLOAD_CREDIT] = transfers_on_credit,
+    [MESSAGE_PAYLOAD_WRITTEN] = payload_budget_on_written,
+    [MESSAGE_PAYLOAD_DROP] = edge_cache_on_drop,
+    [MESSAGE_RECLAIM] = edge_cache_on_reclaim,
     [MESSAGE_CLOSE] = edge_on_message,
     [MESSAGE_LEADER_CREDIT] = edge_on_message,
     [MESSAGE_LEADER_RESET] = edge_on_message,

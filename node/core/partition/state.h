@@ -21,6 +21,7 @@
 struct importer;
 struct mirror;
 struct partition_load;
+struct transfers;
 
 /* The routes of a partition on their way to the nodes, see announce.h. */
 struct announcer {
@@ -196,6 +197,9 @@ struct partitions {
     bool has_local_sessions; /* there may be persistent ones that the importer does not know */
     struct list flushes;     /* that this shard has yet to answer, see flush.h */
     struct endpoints send_queues, receivers, edges, tunnels;
+    struct transfers *transfers;
+    struct endpoints cached; /* see tunnel/edge_cache.h */
+    struct list cached_in_use;
     struct list receivers_due; /* with answers to send */
     struct list edges_waiting; /* the urgent ones, see tunnel/edge_set.h */
     struct list listeners;     /* struct listener_copy */

@@ -106,7 +106,6 @@ bool publication_attach_payload(struct shard *sh, struct publication *p, struct 
     msg_unref(empty);
     if (!p->msg)
         return false;
-    p->msg->payload_n = payload.n;
     p->m.payload = msg_payload(p->msg);
     return true;
 }

@@ -7,6 +7,7 @@
 #include "node/core/deliver.h"
 #include "node/core/note.h"
 #include "node/core/partition/tunnel/edge.h"
+#include "node/core/partition/tunnel/payload_budget.h"
 #include "node/core/publication.h"
 #include "node/core/publish_out.h"
 #include "node/core/queue/id_wait.h"
@@ -122,6 +123,8 @@ static bool queue_send(struct session *s)
             return true;
         if (unlikely(s->conn->replay != NULL))
             replay_on_queue_step(s->conn);
+        if (unlikely(seq >= q->win.end) && s->conn->is_tunnel && !payload_budget_admits_next(s->conn, q))
+            return false;
         if (unlikely(sendq_has_disk_part(q)) && q->win.first == q->win.end) {
             if (!queue_refill(s))
                 return false;
@@ -150,6 +153,9 @@ static bool queue_send(struct session *s)
             persist_reserve(s);
             return true;
         }
+        if (s->conn->is_tunnel && unlikely(slot->msg->payload_n >= OUTBUF_REF_MIN) &&
+            !payload_budget_admits_next(s->conn, q))
+            return false;
         enum answer said = POINT_IS_ON(s->shard, reach) ? reach_ask(s, slot, &m) : ANSWER_GO_ON;
         if (unlikely(said == ANSWER_LATER))
             return false; /* whoever was asked will call again */

@@ -362,6 +362,7 @@ enum err replication_new(struct replication **out, struct partition_conf *partit
                                           .piece_bytes = ROW_PIECE_BYTES,
                                           .upload_bytes = 1 << 20,
                                           .outbox_memory_bytes = OUTBOX_MEMORY_BYTES,
+                                          .payloads = PAYLOAD_CONF_DEFAULT,
                                           .takeover_ms = conf->takeover_ms,
                                           .replicator = &r->replicator};
     struct mailbox *mailbox = aligned_alloc(_Alignof(struct mailbox), sizeof *mailbox);

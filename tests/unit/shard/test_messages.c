@@ -102,6 +102,13 @@ static void tunnels_pin(void)
     PIN(HEAD("0f", "00", "00", "00"), edge_reset, 0);
     PIN(HEAD("10", "01", "02", "00"), named, .has_session = true, .last_connection = 2);
     PIN(HEAD("36", "00", "00", "02") "6263", verify, .verifier = bc);
+    PIN(HEAD("37", "00", "02", "09") "000000000000000361", shared_publish,
+        .head = {.passed = 2, .packets = a}, .payload = 3);
+    PIN(HEAD("38", "00", "00", "09") "000000030000000261", payload_piece, .size = 3, .offset = 2, .bytes = a);
+    PIN(HEAD("39", "00", "02", "00"), payload_credit, .bytes = 2);
+    PIN(HEAD("3a", "01", "02", "00"), payload_written, .is_missing = true, .refs = 2);
+    PIN(HEAD("3b", "00", "00", "00"), payload_drop, 0);
+    PIN(HEAD("3c", "00", "00", "00"), reclaim, 0);
     PIN(HEAD("11", "00", "00", "00"), discarded, 0);
     PIN(HEAD("12", "02", "00", "00"), packets, .has_granted = true);
     PIN(HEAD("12", "01", "02", "01") "61", packets, .has_more_retained = true, .passed = 2, .packets = a);

@@ -3,6 +3,8 @@
 #include "node/core/access/gate.h"
 #include "node/core/conn_i.h"
 #include "node/core/partition/tunnel/edge.h"
+#include "node/core/partition/tunnel/edge_cache.h"
+#include "node/core/partition/tunnel/edge_set.h"
 #include "node/core/publication.h"
 #include "node/core/publish_out.h"
 #include "node/core/session/payloads.h"
@@ -41,7 +43,7 @@ static bool props_read(struct cursor *body, struct delivery *d, struct buffer *i
 /* Gives the client a message, or tells the leader that the client does not get it. */
 static void delivery_end(struct edge *e, struct delivery *d, bool is_allowed)
 {
-    if (is_allowed && d->how.retain)
+    if (is_allowed && d->how.retain && !d->p.msg)
         publication_share_payload(e->shard, &d->p);
     const bool is_sent = is_allowed && conn_publish(e->shard, e->conn, &d->p, &d->how);
     publication_fini(e->shard, &d->p);
@@ -56,7 +58,7 @@ static void delivery_end(struct edge *e, struct delivery *d, bool is_allowed)
 static void delivery_queue(struct edge *e, struct delivery *d)
 {
     struct session *s = e->proxy;
-    struct msg *m = msg_new(&d->p.m, e->shard->wall_ms, 0);
+    struct msg *m = d->p.msg ? d->p.msg : msg_new(&d->p.m, e->shard->wall_ms, 0);
     if (!m) {
         delivery_end(e, d, false);
         return;
@@ -91,6 +93,8 @@ void edge_pump(struct edge *e)
             return;
         sh->counters.v[C_ACL_DENIED_DELIVERY] += said == ANSWER_REFUSED;
         d.how.retain = d.p.m.retain;
+        if (said != ANSWER_CHANGED && slot->msg->shares_payload)
+            d.p.msg = msg_ref(slot->msg);
         delivery_end(e, &d, said != ANSWER_REFUSED);
         sendq_done(q, q->sent++);
     }
@@ -103,8 +107,19 @@ static void id_open(struct edge *e, uint16_t packet_id)
     pidset_add(e->open, packet_id, 0);
 }
 
-/* False: the packet goes to the client as it is. */
-static bool on_leader_publish(struct edge *e, struct bytes packet, struct cursor body, struct buffer *ids)
+/* Gives a PUBLISH that has come without its payload the one of `owner`. */
+static void delivery_share(struct edge *e, struct delivery *d, struct msg *owner)
+{
+    struct msg *head = publication_msg(e->shard, &d->p);
+    d->p.msg = head ? msg_new_sharing(head, owner) : NULL;
+    msg_unref(head);
+    d->p.m.payload = msg_payload(owner);
+    d->p.raw = bytes_of(NULL, 0);
+}
+
+/* False: the packet goes to the client as it is. owner NULL: the payload is in the packet. */
+static bool on_leader_publish(struct edge *e, struct bytes packet, struct cursor body, struct buffer *ids,
+                              struct msg *owner)
 {
     struct conn *c = e->conn;
     struct delivery d = {
@@ -128,6 +143,8 @@ static bool on_leader_publish(struct edge *e, struct bytes packet, struct cursor
     d.p.raw_form = (uint8_t)((c->version == MQTT_V5 ? FORM_V5 : 0) | (d.how.qos ? FORM_QOS : 0));
     if (is_good && c->is_mounted) /* the leader has taken the mountpoint off */
         publish_mount(c, m);
+    if (unlikely(owner != NULL) && is_good)
+        delivery_share(e, &d, owner);
     if (!is_good || !gate_lets_reach(e->shard, e->proxy, m->topic))
         delivery_end(e, &d, false);
     else if (POINT_IS_ON(e->shard, reach) || edge_has_waiting(e))
@@ -161,6 +178,20 @@ static void packet_write(struct edge *e, struct bytes packet)
         conn_mark_dirty(c);
 }
 
+static inline void deliveries_finish(struct edge *e, const struct message_packets *m)
+{
+    e->passed = m->passed;
+    e->consumed += m->packets.n;
+    if (e->consumed >= TUNNEL_WINDOW_BYTES) /* the leader has sent all that it may */
+        edge_on_progress(e);
+    if (!m->has_more_retained && e->subscribes.n)
+        buffer_fini(&e->subscribes);
+    if (e->conn && edge_has_waiting(e))
+        edge_pump(e);
+    else
+        edge_pace(e);
+}
+
 void edge_deliver(struct edge *e, const struct message_packets *m)
 {
     struct cursor at = cursor_of(m->packets);
@@ -173,20 +204,35 @@ void edge_deliver(struct edge *e, const struct message_packets *m)
         const struct cursor body = cursor_of(bytes_of(packet.p + f.header_n, f.body_n));
         if (f.first >> 4 != PACKET_PUBLISH)
             on_leader_packet(e, f.first >> 4u, body);
-        else if (on_leader_publish(e, packet, body, &ids))
+        else if (on_leader_publish(e, packet, body, &ids, NULL))
             continue;
         if (e->conn)
             packet_write(e, packet);
     }
     buffer_fini(&ids);
-    e->passed = m->passed;
-    e->consumed += m->packets.n;
-    if (e->consumed >= TUNNEL_WINDOW_BYTES) /* the leader has sent all that it may */
-        edge_on_progress(e);
-    if (!m->has_more_retained && e->subscribes.n)
-        buffer_fini(&e->subscribes);
-    if (e->conn && edge_has_waiting(e))
-        edge_pump(e);
-    else
-        edge_pace(e);
+    deliveries_finish(e, m);
+}
+
+/* Without the payload the connection ends, and the session sends the message again. */
+void edge_on_shared_publish(struct shard *sh, const struct shard_message *m)
+{
+    const struct message_packets *head = &m->shared_publish.head;
+    const struct bytes packet = head->packets;
+    struct msg *owner = edge_cache_use(sh, m);
+    struct endpoint *end = endpoint_find(&sh->partitions->edges, m);
+    struct edge *e = end ? container_of(end, struct edge, end) : NULL;
+    struct buffer ids = {0};
+    struct frame f;
+    if (!e || !edge_has_tunnel(e) || e->state < EDGE_OPENING || (e->conn && e->state != EDGE_OPEN) ||
+        frame_peek(packet.p, packet.n, &f) != FRAME_OK || f.first >> 4 != PACKET_PUBLISH)
+        return;
+    if (!owner && e->conn)
+        conn_close(e->conn, RC_SERVER_BUSY, NULL, CONN_END_CUT_OFF);
+    e->proxy->has_granted |= head->has_granted;
+    e->leader_shard = (uint8_t)(m->from + 1);
+    on_leader_publish(e, packet, cursor_of(bytes_of(packet.p + f.header_n, packet.n - f.header_n)), &ids,
+                      owner);
+    buffer_fini(&ids);
+    e->consumed += owner ? owner->payload_n : 0;
+    deliveries_finish(e, head);
 }

@@ -4,12 +4,15 @@
 #include "node/core/partition/handover.h"
 #include "node/core/partition/slices.h"
 #include "node/core/partition/tunnel/edge.h"
+#include "node/core/partition/tunnel/edge_cache.h"
 
 enum { WINDOWS_A_SLICE = 8 /* a leader takes the windows of several shards in one turn */ };
 
 void edges_init(struct shard *sh)
 {
     list_init(&sh->partitions->edges_waiting);
+    endpoints_init(&sh->partitions->cached);
+    list_init(&sh->partitions->cached_in_use);
     for (uint32_t i = 0; i < PARTITIONS_MAX; i++) {
         struct edge_set *set = &sh->partitions->edge_sets[i];
         list_init(&set->visited);
@@ -26,6 +29,8 @@ void edges_fini(struct shard *sh)
         list_each_safe (l, &set->unvisited)
             edge_free(container_of(l, struct edge, set_link));
     }
+    edge_cache_clear(sh, LINKS);
+    endpoints_fini(&sh->partitions->cached);
 }
 
 /* ---- the queue ---- */
@@ -167,6 +172,7 @@ void edges_tick(struct shard *sh)
 {
     int32_t work = slice_size(sh);
     urgent_each(sh, edge_tick);
+    edge_cache_report(sh, UINT32_MAX);
     for (uint32_t i = 0; i < sh->node->conf.partitions.count; i++) {
         const struct edge_set *set = &sh->partitions->edge_sets[i];
         if (set->deadline_ms && sh->now_ms >= set->deadline_ms && sh->now_ms >= set->patience_ms &&

@@ -9,6 +9,7 @@
 
 struct listener_copy;
 struct pidset;
+struct tunnel_payloads;
 
 /* Bytes that either end of a tunnel may send before the other one has given credit for them. */
 enum { TUNNEL_WINDOW_BYTES = 256 << 10, TUNNEL_CREDIT_BYTES = TUNNEL_WINDOW_BYTES / 4 };
@@ -54,8 +55,10 @@ struct edge {
     bool needs_attrs;    /* see listener_needs_attrs() */
     bool was_opened;     /* a leader may have acted on the CONNECT */
     uint8_t partition;
-    uint8_t state;    /* enum edge_state */
-    uint8_t conn_end; /* enum conn_end, once conn is NULL */
+    uint8_t state;        /* enum edge_state */
+    uint8_t conn_end;     /* enum conn_end, once conn is NULL */
+    uint8_t leader_shard; /* that has sent the last shared payload, plus 1; 0: none has */
+    uint16_t progress;    /* a digest of how much the client had read at the last MESSAGE_RECLAIM; 0: all */
 };
 
 /* The leader's end of a tunnel: a connection without a socket. */
@@ -67,20 +70,22 @@ struct tunnel {
     struct list busy_link; /* in its tunnels_busy */
     uint64_t generation;   /* of the link to the edge */
     struct listener_copy *listener;
-    struct list input;           /* packets that wait while reading is paused */
-    const struct bytes *verdict; /* on the packet that is being read; NULL: the edge has made none */
-    uint64_t edge;               /* as in struct gate_ident */
-    uint64_t stamp;              /* of the retained message that is being read */
-    int64_t credit;              /* bytes that may be sent */
-    uint32_t consumed;           /* bytes that were read, and for which the edge has no credit yet */
-    uint32_t syncs;              /* MESSAGE_SYNC that the edge has yet to answer, see ask.h */
-    uint8_t close_code;          /* enum reason for a DISCONNECT that the edge is to make; 0: none */
-    bool is_replay;              /* the packet that is being read may have been read by an earlier leader */
-    uint8_t conn_end;            /* enum conn_end: the connection ends so behind `input` */
-    bool is_will_granted;        /* as the edge says */
-    bool has_dropped;            /* a message that waited for room was dropped at the end of the connection */
-    bool is_closing;             /* the end waits for its commit */
-    bool told_retained;          /* the edge believes that retained messages are under way */
+    struct tunnel_payloads *payloads; /* may be NULL */
+    struct list input;                /* packets that wait while reading is paused */
+    const struct bytes *verdict;      /* on the packet that is being read; NULL: the edge has made none */
+    uint64_t edge;                    /* as in struct gate_ident */
+    uint64_t stamp;                   /* of the retained message that is being read */
+    int64_t credit;                   /* bytes that may be sent */
+    uint32_t consumed;                /* bytes that were read, and for which the edge has no credit yet */
+    uint32_t syncs;                   /* MESSAGE_SYNC that the edge has yet to answer, see ask.h */
+    uint8_t close_code;               /* enum reason for a DISCONNECT that the edge is to make; 0: none */
+    bool is_replay;       /* the packet that is being read may have been read by an earlier leader */
+    uint8_t conn_end;     /* enum conn_end: the connection ends so behind `input` */
+    bool is_will_granted; /* as the edge says */
+    bool has_dropped;     /* a message that waited for room was dropped at the end of the connection */
+    bool is_closing;      /* the end waits for its commit */
+    bool has_sent;        /* a message with packets, or with none */
+    bool told_retained;   /* the edge believes that retained messages are under way */
 };
 
 static inline struct tunnel *tunnel_of(struct conn *c)

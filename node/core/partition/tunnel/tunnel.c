@@ -2,7 +2,6 @@
 #include "node/core/partition/tunnel/tunnel.h"
 
 #include <stdlib.h>
-#include <sys/uio.h>
 
 #include "node/core/access/review_apply.h"
 #include "node/core/backlog/member.h"
@@ -13,6 +12,7 @@
 #include "node/core/partition/lead_check.h"
 #include "node/core/partition/slices.h"
 #include "node/core/partition/tunnel/hello.h"
+#include "node/core/partition/tunnel/tunnel_out.h"
 #include "node/core/partition/stream/sender.h"
 #include "node/core/roam/leader_notice.h"
 #include "node/core/session/pending.h"
@@ -23,8 +23,6 @@
 #include "node/rights/acl.h"
 #include "proto/mqtt/packet.h"
 #include "proto/base/mem.h"
-
-enum { IOV_COUNT = 16 };
 
 /* A packet that waits. */
 struct tunnel_input {
@@ -37,6 +35,7 @@ void tunnel_drop(struct tunnel *t)
 {
     struct shard *sh = t->conn.shard;
     conn_suspend(&t->conn);
+    tunnel_payloads_free(t);
     conn_fini(&t->conn);
     list_each_safe (l, &t->input)
         free(container_of(l, struct tunnel_input, link));
@@ -62,13 +61,6 @@ void tunnels_init(struct partition *p)
         list_init(&p->tunnels[peer]);
     list_init(&p->tunnels_broken);
     list_init(&p->tunnels_busy);
-}
-
-/* Such a tunnel passes no packets while it waits to be dropped. */
-static bool tunnel_is_broken(const struct tunnel *t)
-{
-    return t->generation != t->conn.shard->partitions->links[t->end.peer].generation ||
-           t->partition->failure != OK;
 }
 
 void tunnels_on_break(struct partition *p, uint32_t peer)
@@ -119,34 +111,6 @@ bool tunnels_are_drained(const struct partition *p)
 
 /* ---- towards the client ---- */
 
-/* The length of the connection's output, for a message whose bytes out_move() fills in. */
-static struct bytes out_space(const struct tunnel *t)
-{
-    return bytes_of(NULL, outbuf_bytes(&t->conn.out));
-}
-
-static void out_move(struct tunnel *t, uint8_t *message_end)
-{
-    struct conn *c = &t->conn;
-    struct iovec iov[IOV_COUNT];
-    uint64_t n = outbuf_bytes(&c->out);
-    uint8_t *at = message_end - n;
-    t->credit -= (int64_t)n;
-    for (int count; (count = outbuf_iov(&c->out, iov, IOV_COUNT)) > 0;) {
-        uint8_t *begin = at;
-        for (int i = 0; i < count; i++)
-            at = bytes_put(at, bytes_of(iov[i].iov_base, iov[i].iov_len));
-        outbuf_consume(&c->out, &c->shard->outpool, (size_t)(at - begin));
-    }
-}
-
-/* The next leader gives new messages the numbers from `reserved` on, so none of these may count as passed. */
-static uint64_t queue_passed(const struct sendq *q)
-{
-    uint64_t end = !q ? 0 : q->sent < q->reserved ? q->sent : q->reserved;
-    return end ? end - 1 : 0;
-}
-
 static void out_flush(struct tunnel *t)
 {
     struct conn *c = &t->conn;
@@ -159,10 +123,12 @@ static void out_flush(struct tunnel *t)
         outbuf_own(&c->out, &c->shard->outpool);
         return;
     }
-    out_move(t, SEND(c->shard, &t->end, packets, .has_more_retained = has_retained,
-                     .has_granted = c->is_delegated && c->session->has_granted,
-                     .passed = queue_passed(c->session->q), .packets = out_space(t)));
-    t->told_retained = has_retained;
+    if (!tunnel_out_send(t)) {
+        c->out_waits |= c->write_blocked; /* it waits for the link now, and not for its client */
+        c->write_blocked = 0;
+        outbuf_own(&c->out, &c->shard->outpool);
+        return;
+    }
     if (!c->write_blocked && !c->out_waits)
         return;
     c->write_blocked = 0;
@@ -179,10 +145,9 @@ static void on_drop(void *tunnel)
 static void on_close_stored(struct shard *sh, void *tunnel, enum reason code)
 {
     struct tunnel *t = tunnel;
-    (void)code;
+    (void)sh, (void)code;
     if (t->end.id)
-        out_move(t, SEND(sh, &t->end, close, .reason = t->close_code, .conn_end = t->conn.end,
-                         .packets = out_space(t)));
+        tunnel_out_close(t);
     tunnel_drop(t);
 }
 

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_PARTITION_TUNNEL_OUT_H
+#define COVEY_CORE_PARTITION_TUNNEL_OUT_H
+
+/* Moves a tunnel's output into frames. A large payload is replaced by a reference to its transfer
+ * (transfer.h). The output waits at that PUBLISH until the last piece has gone, so the edge never waits. */
+
+#include "node/core/partition/tunnel/state.h"
+
+/* What a tunnel has from its first large payload on. */
+struct tunnel_payloads {
+    struct tunnel *tunnel;
+    struct list publishes; /* with a reference, in the order of the output */
+    uint64_t listed_bytes; /* of the output, up to the end of the last of them */
+    struct list wait_link; /* see payload_budget.h, also for the next two */
+    bool has_turn, is_quick;
+};
+
+struct tunnel_payloads *tunnel_payloads_get(struct tunnel *t);
+void tunnel_payloads_free(struct tunnel *t);
+
+/* Such a tunnel passes no packets while it waits to be dropped. */
+bool tunnel_is_broken(const struct tunnel *t);
+
+/* Whether a payload of this size goes as a reference. */
+bool tunnel_shares(const struct tunnel *t, uint32_t payload_n);
+/* The output now ends with a PUBLISH of packet_n bytes, which has such a payload. */
+void tunnel_share(struct tunnel *t, struct msg *m, uint32_t packet_n, unsigned qos);
+
+/* Sends the output. False: its rest waits for a transfer, which will make the connection dirty. */
+bool tunnel_out_send(struct tunnel *t);
+/* Sends the last output, and MESSAGE_CLOSE. */
+void tunnel_out_close(struct tunnel *t);
+
+#endif
