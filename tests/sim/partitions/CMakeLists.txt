@@ -1,4 +1,4 @@
-add_executable(sim_partitions balance.c clients.c judge.c main.c payloads.c progress.c readers.c recorded.c requests.c)
+add_executable(sim_partitions balance.c budgets.c clients.c judge.c main.c payloads.c progress.c readers.c recorded.c requests.c)
 target_link_libraries(sim_partitions PRIVATE sim_world)
 set_target_properties(sim_partitions PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests OUTPUT_NAME covey-sim-partitions)
 covey_series(partitions 200 sim_partitions --seeds)

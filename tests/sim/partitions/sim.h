@@ -59,6 +59,11 @@ _Noreturn void finding(const char *fmt, ...) __attribute__((format(printf, 1, 2)
 
 void balance_step(void);
 
+/* ---- budgets.c ---- */
+
+void budgets_step(void);
+bool budgets_are_free(void);
+
 /* ---- clients.c ---- */
 
 enum role {
