@@ -749,6 +749,12 @@ authentication:
   # Value: one of false, true, auto (reload)
   # Example: true
   #disconnect_on_password_change: auto
+
+  # How long the sessions of a deleted user still queue messages, in case the user is added again.
+  # Raise it if replacing your users, plus the refresh_interval of their source, takes longer.
+  # Value: a duration from 0s to 365d, or infinity (reload)
+  # Example: 1h
+  #deleted_user_grace_period: 15m
   jwt:
     # File with the secret of tokens that are signed with HS256, HS384 or HS512. Set one of
     # secret_file, public_key_file and jwks_file to let clients in by JSON Web Tokens.

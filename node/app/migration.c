@@ -26,6 +26,7 @@ static const struct former_default {
     {"0.1.0", "0.3.0", "mqtt.ignored_worker_disconnects", "0", false},
     {"0.1.0", "0.3.0", "mqtt.publish_banned_wills", "true", false},
     {"0.1.0", "0.3.0", "authentication.disconnect_on_password_change", "false", false},
+    {"0.1.0", "0.3.0", "authentication.deleted_user_grace_period", "infinity", false},
     {"0.1.0", "0.3.0", "cluster.strict_health", "false", false},
     {"0.1.0", "0.3.0", "limits.user.backlogs_count_as_subscriptions", "false", false},
     {"0.3.0", "0.3.0", "limits.user.backlogs_count_as_queues", "true", false},

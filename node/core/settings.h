@@ -221,6 +221,7 @@ struct settings {
                            it */
     uint32_t bridge_queue_len_max; /* queue_len_max for the session of a bridge */
     uint64_t bridge_queue_bytes_max;
+    uint32_t deleted_user_grace_s;    /* how long a deleted user's sessions still queue; the node's */
     uint32_t orphan_expiry_s;         /* of a queue whose bridge or group has left the settings; the node's */
     struct backlog_settings backlogs; /* the node's */
     const struct history_definition *histories; /* the node's */

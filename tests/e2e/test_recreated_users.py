@@ -10,10 +10,12 @@ from typing import Any
 from harness import LAST_RELEASE, RELEASE_0_3_0, Node, Raw, released, scratch, series_size, until, wire
 from partitions import STORED, TRY_AGAIN, PartitionCase, admitted
 from scram import METHOD, Dialog
+from test_import_logins import SECRET, token
 from test_passwords import passwd
 from user_sources import Directory, Keys, MySql, Postgres, Sql, sha256
 
 NOT_YOURS, USE_ANOTHER_SERVER = 0x85, 0x9C
+GRACE = "authentication.deleted_user_grace_period"
 DELETED = "the user of this session has been deleted"
 
 
@@ -95,8 +97,9 @@ class RecreatedCase(PartitionCase):
         self.publish(user, range(5))
         delete()
         self.await_review(user, [user], True)
+        self.publish(user, range(5, 8))
         add()
-        self.publish(user, range(5, 11))
+        self.publish(user, range(8, 11))
         self.expect_all(self.login(user, user), 11)
 
     def file_add(self, user: str, password: str = "secret") -> None:
@@ -165,7 +168,7 @@ class OneNode(RecreatedCase):
         self.expect_all(self.login("tom", "salted", "next"), 1)
 
     def test_a_new_owner_gets_nothing(self) -> None:
-        self.nodes = [node := self.node(self.settings())]
+        self.nodes = [node := self.node({**self.settings(), GRACE: 0})]
         only_root = pathlib.Path(self.users).read_text()
         wills = self.login("root", "wills")
         wills.subscribe("will", qos=1)
@@ -186,6 +189,71 @@ class OneNode(RecreatedCase):
         self.expect_new_session(self.scram("nina", "other"), "nina", "password_unknown")
         self.publish("will", range(1))
         self.assertEqual(wills.recv_publish(timeout=40).payload, b"0")
+
+    def test_the_grace_period(self) -> None:
+        acl = pathlib.Path(scratch(), "acl.conf")
+        acl.write_text("deny user gus subscribe gus/secret\nallow all all #\n")
+        self.nodes = [node := self.node({**self.settings(), "authorization.file": str(acl)})]
+        self.ctl("devices", "add", "gus", "secret")
+        client = self.login("gus", "gus")
+        client.subscribe("$share/workers/jobs", qos=1)
+        self.leave(client, "gus/#")
+        self.ctl("devices", "del", "gus")
+        self.await_review("gus", ["gus"], True)
+        self.publish("gus", range(1))
+        node.stop()
+        node.start()
+        for topic in ("gus/secret", "jobs", "gus"):
+            self.publish(topic, range(1))
+        self.assertIn("enqueued_msgs=2,", node.ask("sessions", "show", "gus"))
+        denied = node.counted("authorization.deny.delivery")
+        self.ctl("config", "set", GRACE, "1s")
+
+        def is_over() -> bool:
+            self.publish("gus", range(1))
+            return bool(node.counted("authorization.deny.delivery") > denied)
+        self.await_(is_over)
+
+    def test_a_name_returns_in_another_source(self) -> None:
+        self.nodes = [self.node({**self.settings(), "authentication.jwt.secret": SECRET})]
+        only_root = pathlib.Path(self.users).read_text()
+        for user in ("same", "other", "moved", "bearer"):
+            self.file_add(user)
+            self.leave(self.login(user, user), user)
+            self.publish(user, range(2))
+        self.ctl("devices", "add", "moved", "next")
+        self.file_set(only_root)
+        for user, password in (("same", "secret"), ("other", "other")):
+            self.await_review(user, [user], True)
+            self.ctl("devices", "add", user, password)
+        self.await_review("bearer", ["bearer"], True)
+        self.expect_all(self.login("bearer", "bearer", token()), 2)
+        self.expect_all(self.login("moved", "moved", "next"), 2)
+        self.expect_all(self.login("same", "same"), 2)
+        self.expect_new_session(self.login("other", "other", "other"), "other")
+
+    def test_users_that_0_3_0_has_deleted(self) -> None:
+        self.nodes = [node := self.node(self.settings(), start=False)]
+        only_root = pathlib.Path(self.users).read_text()
+        node.program = released(RELEASE_0_3_0)
+        node.start()
+        self.ctl("devices", "add", "added", "secret")
+        self.file_add("filed")
+        for user in ("added", "filed", "root"):
+            self.leave(self.login(user, user), user)
+            self.publish(user, range(2))
+        self.ctl("devices", "del", "added")
+        self.file_set(only_root)
+        node.stop()
+        node.program = None
+        node.start()
+        self.assertIn("infinity", node.ask("config", "get", GRACE))
+        for user in ("added", "filed"):
+            self.await_review(user, [user], True)
+        self.ctl("devices", "add", "added", "other")
+        self.expect_new_session(self.login("added", "added", "other"), "added", "password_unknown")
+        self.assertRegex(node.ask("sessions", "purge"), r"^Session\(filed,[^\n]*\n$")
+        self.expect_all(self.login("root", "root"), 2)
 
     def test_sessions_of_earlier_releases(self) -> None:
         for release in (RELEASE_0_3_0, LAST_RELEASE):
@@ -278,9 +346,17 @@ class ThreeNodes(RecreatedCase):
             while witnesses:
                 witnesses.pop().expect_disconnect(0x98, timeout=40)
             self.await_review(user, ids[user], True)
+            self.publish(user, range(5, 6))
             self.ctl("devices", "add", user, password)
+            self.publish(user, range(6, 8))
             self.await_user(user, password)
-            self.publish(user, range(5, 8))
+        late = [f"late{n}" for n in range(6)]       # their user stays deleted over the failover
+        self.ctl("devices", "add", "late", "secret")
+        self.await_user("late")
+        for name in late:
+            self.leave(self.login("late", name), "late")
+        self.ctl("devices", "del", "late")
+        self.await_review("late", late, True)
 
         def check(login: Callable[[str, str, str, int], Raw], number: int, count: int) -> None:
             for n, at in ((number, 0), (number + 1, 2)):
@@ -292,6 +368,10 @@ class ThreeNodes(RecreatedCase):
         nodes.await_state("degraded")
         for user in passwords:
             self.publish(user, range(8, 11))
+        self.publish("late", range(2))
+        self.ctl("devices", "add", "late", "secret")
+        for name in late:
+            self.expect_all(self.login_after_fault("late", name, at=0), 2)
         check(self.login_after_fault, 2, 11)
         for node in (nodes[0], nodes[2]):
             node.kill()

@@ -113,7 +113,7 @@ class Reviews(SourceCase, PartitionCase):
         self.expect_no_will(carl)
 
     def check_deleted_row(self) -> None:
-        """The sessions stay, and collect nothing. Only the same row gets them back."""
+        """The sessions stay, and queue in their grace period. Only the same row gets them back."""
         self.user("dora", "d/#", "will/dora")
         self.user("emil")
         ids = ("restored", "made-anew", "of-another", "purged")
@@ -131,7 +131,7 @@ class Reviews(SourceCase, PartitionCase):
         for name in ids:
             self.await_delivery(name, "d/after", False)
         self.root.publish("d/after", qos=1)
-        self.assertIn("enqueued_msgs=1,", self.ctl("sessions", "show", "purged"))
+        self.assertIn("enqueued_msgs=2,", self.ctl("sessions", "show", "purged"))
         self.assertFalse(self.device("emil", "of-another").connack.session_present)
         self.store.ask(f"INSERT INTO mqtt_user VALUES ('dora', '{sha256('saltnext')}', 'salt', false)")
         self.assertFalse(self.device("dora", "made-anew", b"next").connack.session_present)

@@ -31,6 +31,7 @@ static const struct copied_key {
     {"authentication.password_file", "users"},
     {"authentication.built_in_database", NULL},
     {"authentication.disconnect_on_password_change", NULL},
+    {"authentication.deleted_user_grace_period", NULL},
     {"mqtt.allow_anonymous", NULL},
     {"mqtt.use_username_as_clientid", NULL},
     {"mqtt.client_attrs", NULL},

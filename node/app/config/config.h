@@ -166,6 +166,7 @@ struct config_auth {
     struct config_hook http;
     uint64_t threads;
     uint64_t remembered;
+    uint64_t deleted_user_grace_ms;
     enum config_auto password_change;
     uint64_t argon2_memory;
     uint64_t argon2_passes;

@@ -161,6 +161,7 @@ struct settings settings_of(const struct config *conf)
         .journal_bytes = conf->journal.enable ? conf->journal.size : 0,
         .delayed_available = conf->delayed.enable,
         .delayed_count_max = limit64(conf->delayed.max_delayed_messages),
+        .deleted_user_grace_s = seconds(conf->auth.deleted_user_grace_ms),
         .publishes_banned_wills = m->publish_banned_wills,
         .flapping_count_max = conf->flapping.enable ? clamp32(conf->flapping.max_count) : 0,
         .flapping_window_ms = clamp32(conf->flapping.window_time_ms),

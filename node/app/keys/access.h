@@ -18,6 +18,9 @@
     KEY("authentication.disconnect_on_password_change", ENUM, RELOAD, auth.password_change, "auto", 0, 0, autos, \
         "end a connection when its user gets another password; auto: only for users of user sources, where a new user of the same name looks the same", \
         "Set it to true to shut out whoever has an old password, and to false if devices get their new password by MQTT.", "true"), \
+    KEY("authentication.deleted_user_grace_period", DURATION, RELOAD | SECONDS | INF, auth.deleted_user_grace_ms, "15m", 0, 365 * MS_D, NULL, \
+        "how long the sessions of a deleted user still queue messages, in case the user is added again",     \
+        "Raise it if replacing your users, plus the refresh_interval of their source, takes longer.", "1h"), \
     KEY("authentication.jwt.secret_file", PATH, RELOAD, auth.jwt_secret_file, "", 0, 0, NULL,                \
         "file with the secret of tokens that are signed with HS256, HS384 or HS512",                                      \
         "Set one of secret_file, public_key_file and jwks_file to let clients in by JSON Web Tokens.",       \

@@ -60,7 +60,7 @@ static inline bool credential_is_local(struct credential c)
 
 /* Returns true if `now` belongs to a user who has the name of a deleted one, and another hash. Only a
  * verifier (verifier.h) can then show that it is the same user. One who has moved to another method or source
- * is the same user. `is_deleted`: a review has found the deletion. The built-in database shows it also
+ * needs no such proof. `is_deleted`: a review has found the deletion. The built-in database shows it also
  * without one. */
 static inline bool credential_may_be_of_new_user(struct credential old, bool is_deleted,
                                                  struct credential now)

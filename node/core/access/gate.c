@@ -432,11 +432,14 @@ static bool crosses_tenants(const struct shard *sh, const struct session *s, str
 }
 
 /* is_granted: a server or a plugin has allowed the subscription by which it comes. */
-static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, bool is_granted)
+static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, bool is_granted,
+                       bool is_shared)
 {
     struct bytes seen = mount_off(s->mount, topic);
     struct verdict verdict = verdict_on(sh, s, ACL_SUBSCRIBE, gate_topic_hash(sh, seen), seen);
-    if (unlikely(sh->settings->backlogs.groups_n))
+    if (unlikely(verdict.by == VERDICT_NO_USER) && !is_shared && gate_queues_without_user(sh, s))
+        verdict = gate_judge_by_last_rights(sh, s, seen);
+    if (unlikely(sh->settings->backlogs.groups_n) && verdict.by != VERDICT_NO_USER)
         verdict = gate_judge_dead_letter(sh, s, seen, verdict);
     if (crosses_tenants(sh, s, topic))
         verdict = (struct verdict){.by = VERDICT_TENANT};
@@ -446,8 +449,6 @@ static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, 
     if (verdict.by != VERDICT_HIDDEN && verdict.by != VERDICT_TENANT && verdict.by != VERDICT_NO_USER &&
         (s->ident->is_partial || gate_is_foreign(sh, s) || session_attrs_are_outdated(s)))
         return true;
-    if (verdict.by == VERDICT_NO_USER && sh->reviews.finds_user_again(s))
-        return true;
     COUNT(sh, ACL_DENIED_DELIVERY); /* not logged: nobody did wrong */
     const char *why = refusal_why(sh, s->ident->own, verdict);
     note_session(s, JOURNAL_DELIVERY_DENIED, topic, 0, why);
@@ -456,7 +457,8 @@ static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, 
 
 bool gate_lets_reach_granted(struct shard *sh, struct session *s, struct bytes topic, bool is_granted)
 {
-    return likely(!sh->gate.acl) || lets_reach(sh, s, topic, gate_asks_others(&sh->gate) && is_granted);
+    return likely(!sh->gate.acl) ||
+           lets_reach(sh, s, topic, gate_asks_others(&sh->gate) && is_granted, false);
 }
 
 bool gate_lets_reach(struct shard *sh, struct session *s, struct bytes topic)
@@ -481,5 +483,6 @@ bool gate_lets_pass(struct shard *sh, const struct publication *p, struct subscr
         bool all = !g->asks_reach && is_whole && (verdict.allows || (verdict.is_open && is_granted));
         sub->pass = (uint8_t)((g->pass & ~PASS_BITS) | (all ? PASS_WHOLE : PASS_BY_TOPIC));
     }
-    return sub->pass == g->pass || lets_reach(sh, sub->session, p->m.topic, is_granted);
+    return sub->pass == g->pass ||
+           lets_reach(sh, sub->session, p->m.topic, is_granted, route_is_shared(sub->route));
 }

@@ -60,6 +60,11 @@ struct verdict gate_judge_filter(struct shard *sh, struct session *s, unsigned r
 /* The same of the will of a client that is not yet let in. */
 struct verdict gate_judge_will(const struct conn *c, struct bytes client_id, struct bytes username,
                                unsigned request, struct bytes topic);
+/* The verdict on a delivery, as if the session's user had not been deleted. */
+struct verdict gate_judge_by_last_rights(struct shard *sh, struct session *s, struct bytes topic);
+/* Returns true if a deleted user's session queues: in its grace period, or because the user has just
+ * returned. */
+bool gate_queues_without_user(const struct shard *sh, const struct session *s);
 
 /* Why not, for the client. own: its rules, NULL: it has none. */
 const char *gate_why(const struct shard *sh, const struct acl *own, struct verdict verdict);

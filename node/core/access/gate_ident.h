@@ -28,7 +28,10 @@ struct gate_ident {
     uint8_t review_queues : 4; /* a bit for each enum review_lane_id in which the session waits */
     uint8_t next_queues : 4;   /* the same, for those that it enters after the review that is under way */
     uint32_t attrs_digest; /* see client_attrs.h; unless it is 0, the attributes and a NUL follow the names */
-    uint32_t readings_full_s; /* when its token bucket is full again, see review_denial.c */
+    union {
+        uint32_t readings_full_s; /* when its token bucket is full again, see review_denial.c */
+        uint32_t deleted_s;       /* with is_user_deleted: when this shard has found or loaded the deletion */
+    };
     struct credential credential;
     struct session **reviewed; /* the field `session` of the review that is under way; NULL: none is */
     void *reached;   /* what a feature that is asked about its messages waits for, see told_reach; or NULL */

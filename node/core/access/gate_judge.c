@@ -55,6 +55,8 @@ static void ident_set(struct session *s, const struct record_identity *r, struct
                              .is_user_recreated = r->is_user_recreated,
                              .credential = credential_unpack(r->credential),
                              .own = own};
+    if (i->is_user_deleted)
+        i->deleted_s = (uint32_t)(s->shard->wall_ms / 1000);
     if (i->has_address)
         bytes_put(i->address, r->address);
     uint8_t *end = bytes_put(bytes_put(i->text, r->cert_name), r->listener);
@@ -230,6 +232,24 @@ struct verdict gate_judge_topic(struct shard *sh, struct session *s, unsigned re
     return s->ident->is_superuser ? of_superuser : judge_topic(sh, &c, s->ident->own, request, topic);
 }
 
+struct verdict gate_judge_by_last_rights(struct shard *sh, struct session *s, struct bytes topic)
+{
+    const struct acl_client c = gate_client(sh, s);
+    if (is_hidden(sh, s, topic))
+        return (struct verdict){.by = VERDICT_HIDDEN};
+    return s->ident->is_superuser ? of_superuser : judge_topic(sh, &c, s->ident->own, ACL_SUBSCRIBE, topic);
+}
+
+/* A tunnel may outlast the deletion for a moment, but its edge has closed the connection. */
+bool gate_queues_without_user(const struct shard *sh, const struct session *s)
+{
+    const uint64_t grace_s = sh->settings->deleted_user_grace_s;
+    if (s->is_proxy || (s->conn && !s->conn->is_tunnel))
+        return false;
+    return (grace_s && sh->wall_ms / 1000 <= s->ident->deleted_s + grace_s) ||
+           sh->reviews.finds_user_again(s);
+}
+
 struct verdict gate_judge_filter(struct shard *sh, struct session *s, unsigned request, struct bytes filter,
                                  bool *is_whole)
 {
@@ -278,7 +298,7 @@ static struct verdict judge_without(struct shard *sh, struct session *s, struct 
 {
     uint8_t *rest = mem_alloc(topic.n);
     bytes_put(bytes_put(rest, bytes_of(topic.p, at)), bytes_of(topic.p + at + n, topic.n - at - n));
-    const struct verdict verdict = gate_judge_topic(sh, s, ACL_SUBSCRIBE, bytes_of(rest, topic.n - n));
+    const struct verdict verdict = gate_judge_by_last_rights(sh, s, bytes_of(rest, topic.n - n));
     free(rest);
     return verdict;
 }

@@ -31,14 +31,18 @@ static void conn_rights_set(struct conn *c, const struct own_rights *rights)
 }
 
 /* A new number makes the cached verdicts of the session void. */
-static void ident_rights_set(struct gate_ident *i, struct gate *g, const struct own_rights *rights)
+static void ident_rights_set(struct gate_ident *i, struct shard *sh, const struct own_rights *rights)
 {
+    if (!gate_ident_lacks_user(i) && rights->is_user_deleted)
+        i->deleted_s = (uint32_t)(sh->wall_ms / 1000);
+    else if (i->is_user_deleted && !rights->is_user_deleted)
+        i->readings_full_s = 0;
     acl_replace(&i->own, rights->acl);
     i->credential = rights->credential;
     i->is_superuser = rights->is_superuser;
     i->is_user_deleted = rights->is_user_deleted;
     i->is_user_recreated = rights->is_user_recreated;
-    i->number = ++g->ident_next;
+    i->number = ++sh->gate.ident_next;
 }
 
 void own_rights_set(struct session *s, const struct own_rights *rights)
@@ -48,7 +52,7 @@ void own_rights_set(struct session *s, const struct own_rights *rights)
     if (s->conn)
         conn_rights_set(s->conn, rights);
     if (s->ident)
-        ident_rights_set(s->ident, &s->shard->gate, rights);
+        ident_rights_set(s->ident, s->shard, rights);
     if (s->is_proxy) {
         CHECK(s->conn);
         edge_on_rights(conn_extra(s->conn)->edge, rights->is_user_deleted);

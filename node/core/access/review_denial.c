@@ -126,7 +126,7 @@ bool review_denial_waits(const struct session *s)
 void review_denial_end(struct session *s, const struct own_rights *found)
 {
     const struct own_rights present = own_rights_of_session(s);
-    if (!own_rights_equal(&present, found))
+    if (!present.is_user_deleted && !own_rights_equal(&present, found))
         s->ident->readings_full_s = 0;
     if (review_denial_waits(s))
         denial_release(denial_of(s->conn));

@@ -285,7 +285,9 @@ void vet_verify(struct conn *c, const struct connect *k, struct bytes body, stru
     }
     free(v->checked);
     v->checked = mem_dup(verifier.p, verifier.n);
-    v->password_fits = false;
+    /* A token is no password, so it cannot show that its client is another user. */
+    v->password_fits =
+        c->credential.kind == CREDENTIAL_OTHER && jwt_name_shown(k->password).p != k->password.p;
     struct parked *p = parked_new(&c->shard->vets.waiting, c, ask.token, body.p, body.n);
     ops->verify(ops->ctx, &ask, verifier, &p->is_gone);
 }
@@ -293,7 +295,7 @@ void vet_verify(struct conn *c, const struct connect *k, struct bytes body, stru
 static void on_verified(struct parked *p, const struct vet_answer *a)
 {
     struct conn *c = p->conn;
-    verification_get(c)->password_fits = a->verdict == VET_ACCEPT;
+    verification_get(c)->password_fits |= a->verdict == VET_ACCEPT;
     if (a->verdict == VET_REFUSE) {
         connect_again(c->shard, p->body, p->n);
         connect_refuse(c, a->code, a->text);

@@ -165,7 +165,25 @@ static struct user_now user_elsewhere(struct reviewer *j, uint32_t home)
     return u.state == USER_FOUND ? u : user_in_other_sources(j, home);
 }
 
-/* Gives a session without a credential that of the user whom a login would find. */
+/* No method has the user of a session without a credential. Returns the method that has deleted it, if this
+ * node can know. A user source may know the client by a login name that the session lacks. */
+static enum credential_kind deleted_user_kind(struct reviewer *j)
+{
+    const struct review *r = j->review;
+    enum credential_kind kind = CREDENTIAL_UNKNOWN;
+    for (uint32_t i = 0; i < r->methods.n && !r->cert_name.n; i++) {
+        if (r->methods.step[i] == VET_DATABASE && user_built_in(j, true).state == USER_ABSENT)
+            return CREDENTIAL_BUILT_IN;
+        if (r->methods.step[i] == VET_PASSWORD_FILE && user_in_file(j).state == USER_ABSENT)
+            kind = CREDENTIAL_FILE;
+    }
+    for (uint32_t i = 0; i < r->methods.n; i++)
+        if (r->methods.step[i] == VET_SOURCES)
+            return CREDENTIAL_UNKNOWN;
+    return r->is_of_other_node ? CREDENTIAL_UNKNOWN : kind;
+}
+
+/* Gives a session without a credential that of the user whom a login would find, or marks it as deleted. */
 static void credential_find(struct reviewer *j)
 {
     struct review *r = j->review;
@@ -177,6 +195,10 @@ static void credential_find(struct reviewer *j)
     const bool awaits_registry = u.state == USER_UNSURE && u.source == SOURCES_MAX;
     r->is_incomplete =
         j->inquiry.set && j->inquiry.set->confs.n && (u.state == USER_UNREAD || awaits_registry);
+    if (u.state == USER_ABSENT || u.state == USER_NO_METHOD) {
+        r->rights.credential.kind = deleted_user_kind(j) & 15;
+        r->rights.is_user_deleted = r->rights.credential.kind != CREDENTIAL_UNKNOWN;
+    }
     if (u.state != USER_FOUND)
         return;
     r->rights.credential = u.credential;
