@@ -99,7 +99,7 @@ SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke"
                "fuzzing": "fuzz/run", "chaos-series": "chaos/run", "fleet-series": "fleet/run",
                "compat-0.4.0": "compat/run", "compat-0.3.0": "compat/run"}
 # Stages, each of rows, each of parts. "c" stands for all kinds of C tests.
-WHOLE = [[("tidy", "lint", "model"), ("c", "tsan", "seeds", "mutants", "programs")],
+WHOLE = [[("tidy", "lint", "model", "programs"), ("c", "tsan", "seeds", "mutants")],
          [("e2e",), ("deploy", "browser", "compat")],
          [("operator", "chaos"), ("conformance", "races", "edge"), ("fleet",)]]
 LONG_RUN = [[("build", "programs", "image", "series"), ("models", "all-mutants", "fuzzing", "all-lint")],

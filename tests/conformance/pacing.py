@@ -17,7 +17,7 @@ from typing import Any, TypeVar
 Item = TypeVar("Item")
 Result = TypeVar("Result")
 JOBS_MIN = 2            # whatever the load is, since other programs may cause it
-LOAD_MAX = 1.5          # runnable threads for each processor
+LOAD_MAX = 2            # runnable threads for each processor
 SAMPLES, SAMPLE_SECONDS = 10, 0.05
 PROCESSES: set[subprocess.Popen[bytes]] = set()     # of the running calls of lines_of()
 
