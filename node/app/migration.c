@@ -37,7 +37,7 @@ static const struct former_default {
 #define RELEASE_KEY       "release"
 #define RELEASE_KEY_SINCE "0.5.0"
 
-/* It outranks a damaged record, and any change by an operator outranks it. */
+/* This stamp outranks a damaged record, and any change by an operator outranks it. */
 enum { GROUP_SETTING_STAMP = 2 };
 
 static bool meta_exists(struct store_reader *r, const char *key)

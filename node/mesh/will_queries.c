@@ -18,7 +18,7 @@ static enum rpc_will_what confirmation_of(enum rpc_will_what notice)
     return notice == RPC_WILL_PUBLISHED ? RPC_WILL_NOTED : RPC_WILL_LEADER_NOTED;
 }
 
-/* Otherwise no will is sent again: a node of an earlier release may have the client, and would not say so. */
+/* No will is sent again beside a node of an earlier release, which may have the client and not say so. */
 static bool all_peers_take_queries(const struct mesh *m)
 {
     for (uint32_t i = 0; i < m->peers_end; i++)

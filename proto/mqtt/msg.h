@@ -31,7 +31,7 @@ struct msg *msg_new(const struct message_in *m, uint64_t now_wall_ms, uint64_t o
 /* Copies all of m but its payload. In its place the copy keeps a reference to `owner`, a message that has its
  * payload and neither topic nor properties. */
 struct msg *msg_new_sharing(const struct msg *m, struct msg *owner);
-/* Such an owner, whose `data` the caller fills with the payload. NULL: no memory. */
+/* Returns an owner for msg_new_sharing(), whose `data` the caller fills with the payload. NULL: no memory. */
 struct msg *msg_new_owner(uint32_t payload_n);
 struct msg *msg_ref(struct msg *m);
 void msg_unref(struct msg *m); /* NULL is fine */

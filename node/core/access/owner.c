@@ -126,7 +126,7 @@ static bool is_let(const struct owner *has, const struct owner *who)
     return true;
 }
 
-/* Of the earlier releases, 0.4.0 claims a full id only for a tenant, and the others never run beside one. */
+/* Release 0.4.0 claims a full id only for a tenant, and older releases never run beside tenants. */
 static bool is_same_kind(const struct session *s, const struct owner *who)
 {
     return who->kind == OWNER_KIND_UNKNOWN ? !s->is_history

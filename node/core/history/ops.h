@@ -2,7 +2,7 @@
 #ifndef COVEY_CORE_HISTORY_OPS_H
 #define COVEY_CORE_HISTORY_OPS_H
 
-/* What the I/O layer does for histories. Without it, as in the simulator, a shard reads pages itself. */
+/* The I/O layer reads the pages of histories. Without it, as in the simulator, a shard reads them. */
 
 #include "node/core/history/scan.h"
 

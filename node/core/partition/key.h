@@ -18,7 +18,7 @@ struct partition_key {
 struct partition_key partition_key_of_name(const char *cluster_name);
 uint64_t partition_key_hash(const struct partition_key *key, struct bytes name);
 uint32_t partition_of_id(const struct partition_key *key, uint32_t count, struct bytes client_id);
-/* As releases up to 0.3.0 assign an id: they hash the prefix of tenants too. */
+/* Returns the partition that releases up to 0.3.0 choose: they hash the prefix of tenants too. */
 uint32_t partition_of_whole_id(const struct partition_key *key, uint32_t count, struct bytes client_id);
 
 /* Release 0.2.0 stored sessions without their key. A sample of them shows whether a key is theirs. */

@@ -34,7 +34,7 @@ bool notices_make_room(struct shard *sh, struct notices *all,
 /* To be called just before the report. Does nothing without other members. A replicated session gets the
  * notice of leader_notice.h. */
 void notice_begin(const struct session *s);
-/* The same for a local session that has ended. */
+/* Begins the notice of a local session that has ended. */
 void notice_begin_for(struct shard *sh, struct bytes client_id);
 /* Whether a report about this client is on its way. The node keeps the client id meanwhile, so that the next
  * CONNECT waits. */

@@ -10,7 +10,7 @@
 struct pending;
 struct publication;
 
-/* Of the payload of a send queue's first unsent entry, see upload.h. */
+/* The upload of the payload of a send queue's first unsent entry, see upload.h. */
 struct upload {
     uint32_t payload_n; /* 0: there is none */
     uint32_t sent;

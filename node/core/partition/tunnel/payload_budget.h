@@ -18,7 +18,7 @@ enum { PAYLOAD_RECLAIM_MS = 20000 };
 
 /* c is a tunnel's. payload.p NULL: it is on disk. False: conn_on_writable() will follow. */
 bool payload_budget_admits(struct conn *c, struct bytes payload);
-/* The same for the next message of a queue, before that is moved or read into the queue's window. */
+/* Judges the next message of a queue, before that is moved or read into the queue's window. */
 bool payload_budget_admits_next(struct conn *c, const struct sendq *q);
 
 void payload_budget_on_written(struct shard *sh, const struct shard_message *m);

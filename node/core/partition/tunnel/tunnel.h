@@ -39,7 +39,7 @@ bool tunnels_are_drained(const struct partition *p);
 void tunnel_drop(struct tunnel *t);
 /* Sends MESSAGE_CLOSE after the next commit, and then frees the tunnel. */
 void tunnel_finish(struct tunnel *t);
-/* The same with MESSAGE_DISCARDED, which also waits until the old connection's will is delivered. */
+/* Frees the tunnel after the next commit, and sends MESSAGE_DISCARDED once the old will is delivered. */
 void tunnel_finish_discard(struct tunnel *t, struct bytes client_id);
 
 #endif

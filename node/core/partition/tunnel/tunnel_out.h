@@ -7,7 +7,7 @@
 
 #include "node/core/partition/tunnel/state.h"
 
-/* What a tunnel has from its first large payload on. */
+/* A tunnel has this state from its first large payload on. */
 struct tunnel_payloads {
     struct tunnel *tunnel;
     struct list publishes; /* with a reference, in the order of the output */
@@ -19,7 +19,7 @@ struct tunnel_payloads {
 struct tunnel_payloads *tunnel_payloads_get(struct tunnel *t);
 void tunnel_payloads_free(struct tunnel *t);
 
-/* Such a tunnel passes no packets while it waits to be dropped. */
+/* A broken tunnel passes no packets while it waits to be dropped. */
 bool tunnel_is_broken(const struct tunnel *t);
 
 /* Whether a payload of this size goes as a reference. */
