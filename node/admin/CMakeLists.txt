@@ -11,6 +11,7 @@ covey_library(NAME node_admin SOURCES
   api_call.c
   audit.c
   command.c
+  command/arguments.c
   command/cluster_ask.c
   command/command_admins.c
   command/command_alarms.c
@@ -32,6 +33,7 @@ covey_library(NAME node_admin SOURCES
   command/command_watch.c
   command/dump.c
   command/listings.c
+  command/usage.c
   ctl_server.c
   everywhere.c
   fan.c

@@ -7,6 +7,7 @@
 
 #include "node/admin/env.h"
 #include "node/admin/accounts/account_table.h"
+#include "node/admin/command/arguments.h"
 #include "node/admin/kit/retained_walk.h"
 #include "node/admin/kit/text.h"
 
@@ -37,7 +38,8 @@ struct call {
     const struct command *command; /* NULL: the words are none */
     const char *const *words;
     uint32_t words_n;
-    const char *const *args; /* the words behind the command's own */
+    struct arguments parsed; /* the words after the command's name */
+    const char *const *args; /* the values among them, without the options */
     uint32_t args_n;
     int status;
     bool is_remote;      /* another node asks: what this one has is all that it wants */
@@ -57,6 +59,7 @@ struct call {
     struct api_request *api;         /* a call of the HTTP API */
     struct everywhere *everywhere;   /* what the other nodes say */
     struct call_change *change;      /* of what all nodes have, under way */
+    json_t *changes;                 /* old and new values for the timeline (change_list.h); may be NULL */
     void (*then)(struct call *c);    /* what there is to say behind "ok"; NULL: nothing */
 };
 
@@ -75,9 +78,13 @@ void call_fini(struct call *c);
 void figures_put(struct call *c, const char *prefix);
 /* For commands: A duration of at least a second (proto/base/units.h); a bare number counts seconds. */
 bool duration_read(const char *text, uint64_t *out_ms);
-/* Is this one of its arguments? */
+/* Returns true if this option was given. */
 bool call_has(const struct call *c, const char *option);
-/* Returns true if a command with COMMAND_COSTS is to change nothing. */
+/* Returns the option's value, or NULL. */
+const char *call_option(const struct call *c, const char *option);
+/* Fails the call with the command's usage. */
+void call_misused(struct call *c);
+/* Returns true if a command with "[--dry-run]" in its usage is to change nothing. */
 bool call_is_dry_run(const struct call *c);
 /* For commands: status 1 and a line. */
 void call_fail(struct call *c, const char *line);
@@ -120,23 +127,64 @@ enum command_flags {
     COMMAND_JSON = 64,       /* may end in the two words "--json --all-nodes", and then writes a row a line */
     COMMAND_NEEDS_ALL =
         128, /* with COMMAND_NODES or COMMAND_LISTS: fails if any node fails or does not answer */
-    COMMAND_CLIENT = 256, /* its first argument is a client id; it waits for a leader, see presence.h */
-    COMMAND_COSTS =
-        512, /* with a last word --dry-run it prints its cost; a terminal gets that and is asked */
+    COMMAND_CLIENT = 256,     /* its first argument is a client id; it waits for a leader, see presence.h */
+    COMMAND_COSTS = 512,      /* its dry run prints its cost; a terminal gets that and is asked */
     COMMAND_MAY_PAUSE = 1024, /* its output may pause for any time */
+    COMMAND_ADMIN_PASSWORD = 2048,  /* the command line asks for its second value, and sends the hash */
+    COMMAND_DEVICE_PASSWORD = 4096, /* likewise, with the hash parameters of devices */
+    COMMAND_WARNS_PERSON = 8192,    /* only a terminal gets the lines of `warning` */
+    COMMAND_PASSWORDS = COMMAND_ADMIN_PASSWORD | COMMAND_DEVICE_PASSWORD,
     COMMAND_FINDS_CLIENT = COMMAND_FINDS | COMMAND_CLIENT,
     COMMAND_ROWS = COMMAND_NODES | COMMAND_JSON,
 };
 
+/* The part of a command that the command line runs itself. */
+enum command_local {
+    COMMAND_LOCAL_NONE,
+    COMMAND_LOCAL_BACKUP,
+    COMMAND_LOCAL_DEAD_LETTER,
+    COMMAND_LOCAL_DRAIN,
+    COMMAND_LOCAL_HEALTH,
+    COMMAND_LOCAL_INIT,
+    COMMAND_LOCAL_JOIN,
+    COMMAND_LOCAL_NODES,
+};
+
+/* How the command line counts what a command hits, before it asks. */
+struct command_question {
+    const char *counted;  /* "Connected clients" */
+    const char *source;   /* the path of a list of the HTTP API, or the verb of a listing of the same group */
+    const char *field;    /* a few values of this field are shown */
+    const char *query[2]; /* patterns for arguments_format(), such as "username={0}" */
+    void (*query_add)(json_t *words, const struct arguments *args); /* for computed parameters */
+    const char *sum[2]; /* fields of the first row to add up; NULL: the rows are counted */
+    bool is_whole;      /* the list has no filter; a row counts if `field` is the command's first value */
+    bool is_local;      /* with is_whole: only this node's rows count */
+};
+#define COMMAND_ASKS(counted_, source_, ...)                         \
+    .question = &(const struct command_question)                     \
+    {                                                                \
+        .counted = counted_, .source = source_, .field = __VA_ARGS__ \
+    }
+
+/* A row names `run` and the optional members after it (docs/internals/commands.md). */
 struct command {
     const char *group;
     const char *verb; /* NULL: none */
-    const char *args; /* "<clientid>", or "" */
+    const char *args; /* the usage, which is also the grammar: "<clientid> [--json]", or "" */
     const char *help;
-    uint8_t args_min;
-    uint8_t args_max;
+    uint8_t args_min, args_max; /* how many words the node takes, options included */
     unsigned flags;
     void (*run)(struct call *c);
+    /* What a change does, as a pattern for arguments_format(): "delete/Deleted the rule {0}". The past tense
+     * is left out if the command's own answer says what was done. */
+    const char *does;
+    const struct command_question *question; /* a terminal is always asked first */
+    const char *unlisted;                    /* more grammar, which the help does not show */
+    const char *warning;                     /* lines of the answer that begin so go to stderr */
+    const char *misuse;                      /* the released answer to wrong arguments; NULL: the usage */
+    void (*refuse)(struct call *c);          /* writes that answer, if it is no fixed text */
+    enum command_local local;
 };
 void api_request_end(struct api_request *r); /* NULL is fine */
 void command_storage_compact(struct call *c);
@@ -156,6 +204,22 @@ bool command_asks_for_help(const char *const *words, uint32_t n);
 /* Do the words ask for no help, and either name no command or have too few or too many arguments? */
 bool command_is_misused(const char *const *words, uint32_t n);
 /* Its line in the help. */
-void command_usage_put(struct text *out, const struct command *m);
+typedef void command_usage_fn(struct text *out, const struct command *m);
+command_usage_fn command_usage_put;
+/* Writes the help that the words ask for. Returns false if they name an unknown group, or are none. */
+bool command_help_put(struct text *out, const char *const *words, uint32_t n);
+/* Writes the usage of the commands that misused words may have meant, and then what is wrong. */
+void command_misuse_put(struct text *out, const char *const *words, uint32_t n, command_usage_fn *put);
+/* Writes "group verb", and returns out. */
+enum { COMMAND_NAME_MAX = 64 };
+const char *command_name(char out[COMMAND_NAME_MAX], const struct command *m);
+/* m may be the row of zeros that ends a table. */
+bool command_has_name_of(const struct command *m, const struct command *other);
+bool command_changes(const struct command *m);
+/* The grammar of the command line: the row's, and the options that all listings or all changes have. */
+void command_typed_grammar(struct grammar *out, const struct command *m);
+/* Parses the words of a request as the node does. They begin with the command's name. */
+void command_arguments_parse(struct arguments *out, const struct command *m, const char *const *words,
+                             uint32_t n);
 
 #endif

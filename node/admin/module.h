@@ -11,7 +11,6 @@
 struct api_route;
 struct command;
 struct ctl_listing;
-struct ctl_question;
 struct evhttp_request;
 struct health;
 struct http_route;
@@ -64,7 +63,6 @@ struct admin_module {
     const struct command *commands[MODULE_TABLES_MAX];
     const char *help_groups[HELP_SUBJECTS]; /* the groups of the commands, with blanks between them */
     const struct ctl_listing *listings;
-    const struct ctl_question *questions;
     const struct alarm_help *alarms[MODULE_TABLES_MAX];
     const struct http_route *http_routes; /* paths that need no login (http.h) */
 

@@ -29,8 +29,8 @@ static bool command_check(const struct command *const *commands, size_t at, stru
     const struct command *m = commands[at];
     for (size_t i = 0; i < at; i++) {
         const struct command *other = commands[i];
-        if (strcmp(other->group, m->group) == 0 && bytes_eq(bytes_str(other->verb), bytes_str(m->verb)) &&
-            other->args_min <= m->args_max && m->args_min <= other->args_max) {
+        if (command_has_name_of(other, m) && other->args_min <= m->args_max &&
+            m->args_min <= other->args_max) {
             text_printf(why, "the command %s %s has two rows", m->group, m->verb ? m->verb : "");
             return false;
         }

@@ -55,7 +55,10 @@ covey_library(NAME node_app
     config/config_yaml.c
     cli/console.c
     cli/ctl.c
+    cli/ctl_answer.c
+    cli/ctl_count.c
     cli/ctl_help.c
+    cli/ctl_line.c
     cli/ctl_overview.c
     cli/ctl_rows.c
     daemon.c

@@ -100,10 +100,11 @@ static void backups_create(struct call *c)
 
 const struct command commands_backups[] = {
     {"backups", "status", "", "Show the time of the last and the next backup, and what has failed", 0, 0,
-     COMMAND_LOOKS, backups_status},
+     COMMAND_LOOKS, .run = backups_status},
     {"backups", "list", "", "List the backups that the nodes keep, the newest first", 0, 0, COMMAND_LOOKS,
-     backups_list},
+     .run = backups_list},
     {"backups", "create", "", "Back up the cluster into this node's backup.dir, also while a node is down", 0,
-     0, COMMAND_CHANGES, backups_create},
+     0, COMMAND_CHANGES | COMMAND_WARNS_PERSON, .run = backups_create,
+     .does = "write/Wrote a backup into backup.dir", .warning = BACKUP_ACCESS_WARNING},
     {0},
 };

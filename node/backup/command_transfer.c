@@ -395,8 +395,7 @@ static void backup_stream(struct call *c)
         call_fail(c, "Type this in a shell: covey ctl backup <file>");
         return;
     }
-    const struct backup_options options = {.passphrase_file =
-                                               c->args_n - skips - skips_history > 1 ? c->args[1] : NULL,
+    const struct backup_options options = {.passphrase_file = c->args_n > 1 ? c->args[1] : NULL,
                                            .started_ms = wall_ms(),
                                            .skips_down_nodes = skips,
                                            .skips_history = skips_history};
@@ -414,15 +413,17 @@ static void backup_stream(struct call *c)
 const struct command commands_transfer[] = {
     {"backup", NULL, "<file> [<passphrase file>] " BACKUP_OPTIONS,
      "Back up the node or the whole cluster, with its sessions, to a new file; - is standard output", 1, 4,
-     COMMAND_CHANGES, backup_stream},
+     COMMAND_CHANGES, .run = backup_stream, .does = "write a backup to {0}", .local = COMMAND_LOCAL_BACKUP,
+     .misuse = "Usage: covey ctl backup <file> [<passphrase file>] " BACKUP_OPTIONS},
     {"export", NULL, "<file> [<passphrase file>]",
      "Export retained and delayed messages, bans, users, API keys and rules to a new file", 1, 2,
-     COMMAND_CHANGES, export},
+     COMMAND_CHANGES, .run = export, .does = "write an export to {0}"},
     {"import", NULL, "<file> [<passphrase file>]",
      "Import an export or a backup; a damaged file changes nothing", 1, 2,
-     COMMAND_CHANGES | COMMAND_REPLICATES, import},
-    {"data", "export", "<file> [<passphrase file>]", "Same as export", 1, 2, COMMAND_CHANGES, export},
+     COMMAND_CHANGES | COMMAND_REPLICATES, .run = import, .does = "import {0}"},
+    {"data", "export", "<file> [<passphrase file>]", "Same as export", 1, 2, COMMAND_CHANGES, .run = export,
+     .does = "write an export to {0}"},
     {"data", "import", "<file> [<passphrase file>]", "Same as import", 1, 2,
-     COMMAND_CHANGES | COMMAND_REPLICATES, import},
+     COMMAND_CHANGES | COMMAND_REPLICATES, .run = import, .does = "import {0}"},
     {0},
 };

@@ -38,11 +38,13 @@ static void tenants_kick(struct call *c)
 }
 
 const struct command commands_tenants[] = {
-    {"tenants", "list", "", "List the tenants that have sessions", 0, 0, COMMAND_LOOKS, tenants_list},
+    {"tenants", "list", "", "List the tenants that have sessions", 0, 0, COMMAND_LOOKS, .run = tenants_list},
     {"tenants", "show", "<tenant>", "Show a tenant's sessions, and its usage of the limits", 1, 1,
-     COMMAND_LOOKS, tenants_show},
+     COMMAND_LOOKS, .run = tenants_show},
     {"tenants", "kick", "<tenant>",
      "Disconnect a tenant's clients; \"ban add tenant <tenant>\" keeps them out", 1, 1, COMMAND_CHANGES,
-     tenants_kick},
+     .run = tenants_kick, .does = "disconnect/Disconnected the clients of the tenant {0}, on all nodes",
+     COMMAND_ASKS("Connected clients", "/clients", "clientid",
+                  .query = {"conn_state=connected", "tenant={0}"})},
     {0},
 };

@@ -18,25 +18,6 @@ static const struct ctl_listing tenant_listings[] = {
     {0},
 };
 
-static void tenant_filter(json_t *query, const char *const *words, size_t n)
-{
-    (void)n;
-    ctl_parameter_add(query, "conn_state", "connected");
-    ctl_parameter_add(query, "tenant", words[2]);
-}
-
-static const struct ctl_question tenant_questions[] = {
-    {.group = "tenants",
-     .verb = "kick",
-     .words_min = 3,
-     .path = "/clients",
-     .field = "clientid",
-     .filter_add = tenant_filter,
-     .effect = "This disconnects every client of the tenant, on all nodes.",
-     .counted = "Connected clients"},
-    {0},
-};
-
 enum { ALARM_TENANTS_BYPASSED };
 static const struct alarm_help tenant_alarms[] = {
     [ALARM_TENANTS_BYPASSED] =
@@ -72,5 +53,4 @@ const struct admin_module tenants_module = {
     .commands = {commands_tenants},
     .help_groups = {[HELP_CLIENTS] = "tenants"},
     .listings = tenant_listings,
-    .questions = tenant_questions,
 };

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command.h"
+#include "node/admin/command/listings.h"
 #include "node/core/access/tenant.h"
 #include "node/core/node.h"
 #include "node/io/access/acl_file.h"
@@ -106,44 +107,48 @@ static bool attr_take(struct call *c, struct question *q, const char *word)
     return true;
 }
 
-static bool option_take(struct call *c, struct question *q, const char *name, const char *value)
+static const char check_options_text[] = "Options are --client ID, --username NAME, --cert NAME, --address "
+                                         "ADDRESS, --listener LISTENER and --attr NAME=VALUE.";
+
+static void check_refuse(struct call *c)
 {
-    if (strcmp(name, "--attr") == 0)
-        return attr_take(c, q, value);
-    if (strcmp(name, "--client") == 0)
-        q->client.client_id = bytes_str(value);
-    else if (strcmp(name, "--username") == 0)
-        q->client.username = bytes_str(value);
-    else if (strcmp(name, "--cert") == 0)
-        q->client.cert_name = bytes_str(value);
-    else if (strcmp(name, "--listener") == 0)
-        q->client.listener = bytes_str(value);
-    else if (strcmp(name, "--address") == 0 && acl_address(value, q->address))
-        q->client.address = q->address;
-    else {
-        call_fail(c, "Options are --client ID, --username NAME, --cert NAME, --address ADDRESS, --listener "
-                     "LISTENER and --attr NAME=VALUE.");
+    const bool has_unknown_option = c->args_n && bytes_starts(bytes_str(c->args[0]), bytes_str("--"));
+    call_fail(c,
+              has_unknown_option ? check_options_text : "Say publish TOPIC or subscribe FILTER in the end.");
+}
+
+static bool checked_client_read(struct call *c, struct question *q)
+{
+    const char *address = call_option(c, "--address");
+    q->client.client_id = bytes_str(call_option(c, "--client"));
+    q->client.username = bytes_str(call_option(c, "--username"));
+    q->client.cert_name = bytes_str(call_option(c, "--cert"));
+    q->client.listener = bytes_str(call_option(c, "--listener"));
+    q->client.address = address ? q->address : NULL;
+    if (address && !acl_address(address, q->address)) {
+        call_fail(c, check_options_text);
         return false;
     }
+    for (uint32_t i = 0; i < c->parsed.options_n; i++)
+        if (strcmp(c->parsed.options[i].name, "--attr") == 0 && !attr_take(c, q, c->parsed.options[i].value))
+            return false;
     return true;
 }
 
 static bool question_read(struct call *c, struct question *q)
 {
     struct topic_filter f;
-    uint32_t i = 0;
-    for (; i + 1 < c->args_n && strncmp(c->args[i], "--", 2) == 0; i += 2)
-        if (!option_take(c, q, c->args[i], c->args[i + 1]))
-            return false;
-    if (c->args_n != i + 2 || (strcmp(c->args[i], "publish") != 0 && strcmp(c->args[i], "subscribe") != 0)) {
-        call_fail(c, "Say publish TOPIC or subscribe FILTER in the end.");
+    if (!checked_client_read(c, q))
+        return false;
+    if (strcmp(c->args[0], "publish") != 0 && strcmp(c->args[0], "subscribe") != 0) {
+        call_misused(c);
         return false;
     }
     q->client.has_tenant =
         client_id_tenant(q->client.client_id).n &&
         (attrs_tenant(q->client.attrs).n || tenants_listener_find(node_settings(c->env->conf.node)));
-    q->action = c->args[i][0] == 'p' ? ACL_PUBLISH : ACL_SUBSCRIBE;
-    q->topic = bytes_str(c->args[i + 1]);
+    q->action = c->args[0][0] == 'p' ? ACL_PUBLISH : ACL_SUBSCRIBE;
+    q->topic = bytes_str(c->args[1]);
     bool is_good = q->action == ACL_PUBLISH ? topic_name_check(q->topic, 0) == TOPIC_OK
                                             : topic_filter_parse(q->topic, 0, &f) == TOPIC_OK;
     if (!is_good)
@@ -207,19 +212,36 @@ static void cache_clean(struct call *c)
     text_add(&c->out, "ok\n");
 }
 
+static const char entry_usage[] =
+    "An ACL entry is allow|deny all|user NAME|client ID publish|subscribe|all [eq] FILTER";
+
+static void entry_clients_query(json_t *words, const struct arguments *args)
+{
+    if (strcmp(args->values[1], "all") != 0)
+        ctl_parameter_add(words, strcmp(args->values[1], "user") == 0 ? "username" : "clientid",
+                          args->values[2]);
+}
+
 const struct command commands_acl[] = {
-    {"acl", "list", "", "List the ACL entries, and how often each has refused", 0, 0, COMMAND_ROWS, list},
+    {"acl", "list", "", "List the ACL entries, and how often each has refused", 0, 0, COMMAND_ROWS,
+     .run = list},
     {"acl", "check",
      "[--client ID] [--username U] [--cert N] [--address A] [--listener L] [--attr NAME=VALUE] "
      "publish|subscribe <topic>",
-     "Say whether the ACL allows it, and which entry decides", 2, 12 + 2 * ATTRS_MAX, COMMAND_LOOKS, check},
+     "Say whether the ACL allows it, and which entry decides", 2, 12 + 2 * ATTRS_MAX, COMMAND_LOOKS,
+     .run = check, .refuse = check_refuse},
     {"acl", "add", "allow|deny all|user N|client ID publish|subscribe|all <topic> [--first]",
-     "Add an ACL entry on all nodes, as the dashboard does", 4, 7, COMMAND_CHANGES | COMMAND_REPLICATES,
-     device_rule_add},
+     "Add an ACL entry on all nodes, as the dashboard does", 4, 7,
+     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_WARNS_PERSON, .run = device_rule_add,
+     .does = "add/Added the ACL entry \"{*}\"", .warning = device_entry_warning, .misuse = entry_usage},
     {"acl", "del", "allow|deny all|user N|client ID publish|subscribe|all <topic>",
-     "Delete such an ACL entry on all nodes", 4, 6, COMMAND_CHANGES | COMMAND_REPLICATES, device_rule_del},
-    {"acl", "reload", "", "Read the ACL file again", 0, 0, COMMAND_CHANGES, reload},
+     "Delete such an ACL entry on all nodes", 4, 6, COMMAND_CHANGES | COMMAND_REPLICATES,
+     .run = device_rule_del, .does = "delete/Deleted the ACL entry \"{*}\"", .misuse = entry_usage,
+     COMMAND_ASKS("Clients that the entry applies to", "/clients", "clientid",
+                  .query_add = entry_clients_query)},
+    {"acl", "reload", "", "Read the ACL file again", 0, 0, COMMAND_CHANGES, .run = reload,
+     .does = "reload/Reloaded the ACL file"},
     {"acl", "cache-clean", "", "Forget remembered answers of the ACL and the server", 0, 0, COMMAND_CHANGES,
-     cache_clean},
+     .run = cache_clean, .does = "empty/Emptied the cache of the ACL"},
     {0},
 };

@@ -94,13 +94,14 @@ static bool rule_read(struct call *c, struct written *w)
                                                    : 0;
     l.is_eq = at + 1 < c->args_n && strcmp(c->args[at], "eq") == 0;
     at += l.is_eq;
-    w->is_first = at + 2 == c->args_n && strcmp(c->args[at + 1], "--first") == 0;
+    w->is_first = call_has(c, "--first");
+    const bool lacks_topic = w->is_first && at == c->args_n; /* topic_check() says so */
     bool is_whole =
-        (l.allows || strcmp(c->args[0], "deny") == 0) && l.actions && at + 1 + w->is_first == c->args_n;
-    l.filter = bytes_str(is_whole ? c->args[at] : "");
+        (l.allows || strcmp(c->args[0], "deny") == 0) && l.actions && (at + 1 == c->args_n || lacks_topic);
+    l.filter = bytes_str(lacks_topic ? "--first" : is_whole ? c->args[at] : "");
     w->entry = l;
     if (!is_whole || !rules_line_put(&w->line, &l))
-        call_fail(c, "An ACL entry is allow|deny all|user NAME|client ID publish|subscribe|all [eq] FILTER");
+        call_misused(c);
     else if (!rules_judge_all(bytes_of(w->line.p, w->line.n), &fault))
         call_fail(c, fault.what);
     else if (registry_judge(&w->who))

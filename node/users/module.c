@@ -152,39 +152,6 @@ static const struct ctl_listing user_listings[] = {
     {0},
 };
 
-static void switch_filter(json_t *query, const char *const *words, size_t n)
-{
-    (void)n;
-    ctl_parameter_add(query, "shut_out_by", words[2]);
-}
-
-static void user_filter(json_t *query, const char *const *words, size_t n)
-{
-    (void)n;
-    ctl_parameter_add(query, "conn_state", "connected");
-    ctl_parameter_add(query, "username", words[2]);
-}
-
-static const struct ctl_question user_questions[] = {
-    {.group = "devices",
-     .verb = "switch",
-     .words_min = 4,
-     .path = "/clients",
-     .field = "clientid",
-     .filter_add = switch_filter,
-     .effect = "This changes which clients all nodes admit, or what clients may do.",
-     .counted = "Connected clients that are shut out while it is on"},
-    {.group = "devices",
-     .verb = "del",
-     .words_min = 3,
-     .path = "/clients",
-     .field = "clientid",
-     .filter_add = user_filter,
-     .effect = "This deletes the user and disconnects its clients, on all nodes.",
-     .counted = "Connected clients of this user"},
-    {0},
-};
-
 static void *users_start(struct admin_env *env)
 {
     struct users_state *s = mem_zalloc(sizeof *s);
@@ -225,7 +192,6 @@ const struct admin_module users_module = {
     .commands = {commands_devices},
     .help_groups = {[HELP_ACCESS] = "devices"},
     .listings = user_listings,
-    .questions = user_questions,
     .tables = {.table = users_table,
                .on_event = users_on_event,
                .needs_records = users_need_records,

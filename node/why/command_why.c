@@ -152,18 +152,12 @@ static bool put_events(struct text *out, const json_t *events, enum events_part 
     return has_any;
 }
 
-/* The first word is a client id or a topic, whatever it looks like; so is the one behind "topic". */
-static bool wants_json(const struct call *c)
-{
-    return c->args_n % 2 == 0 && strcmp(c->args[c->args_n - 1], "--json") == 0;
-}
-
 static void put_answer(struct call *c, const json_t *answer)
 {
     struct text *out = &c->out;
     const json_t *events = json_object_get(answer, "events");
     const char *watched = json_str(answer, "watched_since"), *since = json_str(answer, "complete_since");
-    if (wants_json(c)) {
+    if (call_has(c, "--json")) {
         json_line_put(out, json_incref((json_t *)(uintptr_t)answer));
         c->status = json_array_size(json_object_get(answer, "missing")) > 0;
         return;
@@ -231,25 +225,23 @@ static void ask(struct call *c, const char *client, const char *topic)
 
 static void of_client(struct call *c)
 {
-    const uint32_t n = c->args_n - wants_json(c);
-    bool has_topic = n == 3 && strcmp(c->args[1], "topic") == 0;
-    if (n == 1 || has_topic)
+    const bool has_topic = c->args_n > 1;
+    if (!has_topic || strcmp(c->args[1], "topic") == 0)
         ask(c, c->args[0], has_topic ? c->args[2] : "");
     else
-        call_fail(c, "Usage: why client CLIENTID [topic TOPIC] [--json]");
+        call_misused(c);
 }
 
 static void of_topic(struct call *c)
 {
-    if (c->args_n == 1 || wants_json(c))
-        ask(c, "", c->args[0]);
-    else
-        call_fail(c, "Usage: why topic TOPIC [--json]");
+    ask(c, "", c->args[0]);
 }
 
 const struct command commands_why[] = {
     {"why", "client", "<clientid> [topic <topic>] [--json]",
-     "Say why a client does not connect, or a message does not reach it", 1, 4, COMMAND_LOOKS, of_client},
-    {"why", "topic", "<topic> [--json]", "Say who gets messages to a topic", 1, 2, COMMAND_LOOKS, of_topic},
+     "Say why a client does not connect, or a message does not reach it", 1, 4, COMMAND_LOOKS,
+     .run = of_client, .misuse = "Usage: why client CLIENTID [topic TOPIC] [--json]"},
+    {"why", "topic", "<topic> [--json]", "Say who gets messages to a topic", 1, 2, COMMAND_LOOKS,
+     .run = of_topic, .misuse = "Usage: why topic TOPIC [--json]"},
     {0},
 };

@@ -78,9 +78,9 @@ class OneNode(CostCase):
         self.assertRegex(seen, r"bridges.up would be removed\nCost: messages that lose the bridge up, .*: 5\n.*Go on\? .*Nothing was changed")
         self.assertEqual(self.statuses(node, "bridges.up"), ["in_force"])
         self.assertNotIn("config undo", node.log() + node.ask("events", "list"))
-        self.assertEqual(at_terminal(node, "config set mqtt.max_inflight 7"), (0, "ok\n"))
+        self.assertEqual(at_terminal(node, "config set mqtt.max_inflight 7"), (0, "Set mqtt.max_inflight for all nodes.\n"))
         self.assertEqual(at_terminal(node, "config undo bridges.up", "y\n")[0], 0)
-        self.assertEqual(at_terminal(node, "config unset shared_groups.jobs --yes"), (0, "ok\n"))
+        self.assertEqual(at_terminal(node, "config unset shared_groups.jobs --yes"), (0, "Removed the cluster setting shared_groups.jobs.\n"))
         self.assertEqual(self.dry_run(node.api, "POST", "bridges.up/undo").data["value"]["password"], MASK)
         self.await_alarms([node], BRIDGE_ALARM, GROUP_ALARM)
         for topic in ("out/a", "orders/1"):

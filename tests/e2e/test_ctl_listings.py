@@ -103,7 +103,7 @@ class Listings(ApiClusterCase):
         self.assertIn("Connected clients that fit: 2 (Pump-2, pump-10).", seen)
         self.assertIn("fit: 4 (publisher, Pump-2, pump-10, ...).", at_terminal(first, "ban add peerhost_net 127.0.0.0/8", "n\n")[1])
         self.assertEqual(self.rows(first, "ban list"), [])
-        self.assertEqual(at_terminal(first, "ban add clientid pump-10 --yes"), (0, "ok\n"))
+        self.assertEqual(at_terminal(first, "ban add clientid pump-10 --yes"), (0, "Banned clientid pump-10 on all nodes.\n"))
 
         nodes[2].kill()
         done = first.cli("ctl", "clients", "list", "--search", "p-2", "--json")

@@ -201,9 +201,9 @@ class BesideFiles(DevicesCase):
         node = self.with_http(CHEAP)
         for switch, add in (("authentication", "devices add %s halle-7"), ("authorization", "acl add allow all publish %s")):
             advice = f"devices switch {switch} on"
-            self.assertRegex(at_terminal(node, add % "a")[1], f"^ok\n.* not used yet. To use them on all nodes, run:\ncovey ctl {advice}\n$")
+            self.assertRegex(at_terminal(node, add % "a")[1], f"^Added .*\n.* not used yet. To use them on all nodes, run:\ncovey ctl {advice}\n$")
             self.ctl(node, *advice.split())
-            self.assertEqual(at_terminal(node, add % "b"), (0, "ok\n"))
+            self.assertRegex(at_terminal(node, add % "b")[1], "^Added .*\n$")
         overridden = self.with_http({**CHEAP, "authentication.built_in_database": False})
         self.assertIn("{built_in_database: true}", at_terminal(overridden, "devices add a halle-7")[1])
 
@@ -211,12 +211,12 @@ class BesideFiles(DevicesCase):
         self.needs_covey()
         node = self.with_http({"authorization.built_in_database": True})
         denial = "deny user greta subscribe a/secret/#"
-        self.assertEqual(at_terminal(node, "acl add allow user greta all a/#"), (0, "ok\n"))
+        self.assertEqual(at_terminal(node, "acl add allow user greta all a/#"), (0, 'Added the ACL entry "allow user greta all a/#".\n'))
         self.assertIn("overruled by an earlier one", at_terminal(node, f"acl add {denial}")[1])
         self.assertIn("To move it, delete it first", at_terminal(node, f"acl add {denial} --first")[1])
         self.assertEqual(at_terminal(node, "acl add deny user greta subscribe --first"), (1, "The topic before --first is missing.\n"))
         self.ctl(node, "acl", "del", *denial.split())
-        self.assertEqual(at_terminal(node, f"acl add {denial} --first"), (0, "ok\n"))
+        self.assertEqual(at_terminal(node, f"acl add {denial} --first"), (0, f'Added the ACL entry "{denial}".\n'))
         until(lambda: self.ctl(node, *"acl check --username greta subscribe a/secret/x".split()).startswith("deny by rule 1"), 20, node.log)
         self.assertIn("empty topic level", at_terminal(node, "acl add allow all publish b//#")[1])
         piped = node.cli(*"ctl acl add deny user greta publish a//b".split())

@@ -129,7 +129,7 @@ class OneNode(HistoryCase):
             self.assertRegex(at_terminal(node, words, "n\n")[1], f"(?s){cost}.*Nothing was changed")
         self.assertEqual((recorded(node, "t/x"), shown(node)["max_age"]), (before, 7 * 86400))
         for words in ("set plant --max-age 2w", "create a #", "create b u/+", "create z +/x", "set plant --max-age 1d --yes"):
-            self.assertEqual(at_terminal(node, f"history {words}"), (0, "ok\n"), words)
+            self.assertRegex(at_terminal(node, f"history {words}")[1], "^(Changed|Created) the history .*\n$", words)
 
     def test_a_history_that_is_left_open_is_a_cost(self) -> None:
         node, cost = self.node(), "Cost: every user whom the ACL allows may read the history plant"

@@ -55,7 +55,8 @@ static bool fields_match(const json_t *q, const struct inspect_session *s)
     if (json_str(q, "lte_disconnected_at") &&
         (s->is_connected || !is_within(q, "", "lte_disconnected_at", s->since_ms)))
         return false;
-    if (json_bool(q, "holds_queue", s->holds_queue) != s->holds_queue)
+    if (json_bool(q, "holds_queue", s->holds_queue) != s->holds_queue ||
+        json_bool(q, "user_deleted", s->is_user_deleted) != s->is_user_deleted)
         return false;
     bool has_range = json_str(q, "gte_connected_at") || json_str(q, "lte_connected_at");
     return (!username || s->has_username) && walk_is(json_str(q, "clientid"), inspect_session_id(s)) &&
@@ -359,6 +360,7 @@ static const struct api_field clients_query[] = {
     API_MAY("gte_mqueue_dropped", INT, "Sessions with at least so many dropped messages"),
     API_MAY("lte_mqueue_dropped", INT, "Sessions with at most so many dropped messages"),
     API_MAY("holds_queue", BOOL, "Whether the session is a bridge or a member of a work queue"),
+    API_MAY("user_deleted", BOOL, "Whether the session is offline and its user is deleted"),
     {"ban_as", API_STRING, 0, 0, 0, BAN_AS_NAMES, NULL,
      "With ban_who: only the clients that such a ban would hit"},
     API_MAY("ban_who", STRING, "As who of a ban"),

@@ -89,17 +89,20 @@ static void logins_end(struct call *c)
 }
 
 const struct command commands_admins[] = {
-    {"admins", "list", "", "List the users of the dashboard and the API", 0, 0, COMMAND_LOOKS, list},
-    {"admins", "add", "<name> [<password> [<description> [<role>]]]",
+    {"admins", "list", "", "List the users of the dashboard and the API", 0, 0, COMMAND_LOOKS, .run = list},
+    {"admins", "add", "<name> [<password> [<description> [administrator|viewer]]]",
      "Add an administrator or viewer; without a password, or with -, it is asked for", 2, 4,
-     COMMAND_SECRET | COMMAND_REPLICATES, add},
+     COMMAND_SECRET | COMMAND_ADMIN_PASSWORD | COMMAND_REPLICATES, .run = add,
+     .does = "add/Added {3} {0}|add/Added administrator {0}"},
     {"admins", "passwd", "<name> [<password>]", "Set a user's password, and end the user's logins", 2, 2,
-     COMMAND_SECRET | COMMAND_REPLICATES, passwd},
+     COMMAND_SECRET | COMMAND_ADMIN_PASSWORD | COMMAND_REPLICATES, .run = passwd,
+     .does = "change/Changed the password of {0}"},
     {"admins", "del", "<name>", "Delete a user, and end the user's logins", 1, 1,
-     COMMAND_CHANGES | COMMAND_REPLICATES, del},
+     COMMAND_CHANGES | COMMAND_REPLICATES, .run = del, .does = "delete/Deleted the dashboard user {0}",
+     COMMAND_ASKS("Users of this name", "/users", "username", .is_whole = true)},
     {"admins", "logins", "", "List the people who are logged in, by password or by single sign-on", 0, 0,
-     COMMAND_LOOKS, logins_list},
+     COMMAND_LOOKS, .run = logins_list},
     {"admins", "logout", "<name>", "End all logins of one person, such as anna or oidc:SUBJECT", 1, 1,
-     COMMAND_CHANGES | COMMAND_REPLICATES, logins_end},
+     COMMAND_CHANGES | COMMAND_REPLICATES, .run = logins_end, .does = "end all logins of {0}"},
     {0},
 };

@@ -62,10 +62,10 @@ static void health(struct call *c)
 }
 
 const struct command commands_alarms[] = {
-    {"alarms", NULL, "", "List the active alarms of this node", 0, 0, COMMAND_LOOKS, list},
-    {"alarms", "list", "", "Same as alarms", 0, 0, COMMAND_LOOKS, list},
-    {"alarms", "history", "", "List past alarms, the latest first", 0, 0, COMMAND_LOOKS, history},
+    {"alarms", NULL, "", "List the active alarms of this node", 0, 0, COMMAND_LOOKS, .run = list},
+    {"alarms", "list", "", "Same as alarms", 0, 0, COMMAND_LOOKS, .run = list},
+    {"alarms", "history", "", "List past alarms, the latest first", 0, 0, COMMAND_LOOKS, .run = history},
     {"health", NULL, "", "Say what is wrong on each node and what to do; status 0 only if all are healthy", 0,
-     0, COMMAND_LISTS | COMMAND_NEEDS_ALL, health},
+     0, COMMAND_LISTS | COMMAND_NEEDS_ALL, .run = health, .local = COMMAND_LOCAL_HEALTH},
     {0},
 };

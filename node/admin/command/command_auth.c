@@ -23,14 +23,19 @@ static void auth_status(struct call *c)
 
 const struct command commands_auth[] = {
     {"auth", NULL, "", "Show how many clients were let in and refused, and how much the ACL denied", 0, 0,
-     COMMAND_ROWS, auth_status},
-    {"auth", "reload", "", "Read users and passwords again", 0, 0, COMMAND_CHANGES, auth_reload},
+     COMMAND_ROWS, .run = auth_status},
+    {"auth", "reload", "", "Read users and passwords again", 0, 0, COMMAND_CHANGES, .run = auth_reload,
+     .does = "reload/Reloaded the users and passwords"},
     {"auth", "sources", "", "List the databases with users and ACLs, and whether they answer", 0, 0,
-     COMMAND_LOOKS, command_auth_sources},
+     COMMAND_LOOKS, .run = command_auth_sources},
     {"auth", "test", "<user> [--client <id>] [--password <password>] [--address <ip>] [--cert <name>]",
-     "Try a login against the user sources, and show each step", 1, 9, COMMAND_SECRET, command_auth_test},
+     "Try a login against the user sources, and show each step", 1, 9, COMMAND_SECRET,
+     .run = command_auth_test,
+     .misuse = "Usage: auth test USER [--client ID] [--password PASSWORD] [--address IP] [--cert NAME]"},
     {"auth", "refresh", "[<user>]",
      "Read the rows of clients and sessions from the user sources again, on all nodes", 0, 1, COMMAND_CHANGES,
-     command_auth_refresh},
+     .run = command_auth_refresh,
+     .does = "start/Started a refresh of {0} from the user sources|start/Started a refresh of all users from "
+             "the user sources"},
     {0},
 };

@@ -119,14 +119,8 @@ void command_auth_test(struct call *c)
                                              {"--address", "peerhost"},
                                              {"--cert", "cert_common_name"}};
     json_t *body = json_pack("{so}", "username", json_of_str(c->args[0]));
-    for (uint32_t i = 1; i + 1 < c->args_n; i += 2)
-        for (size_t k = 0; k < array_len(options); k++)
-            if (strcmp(c->args[i], options[k][0]) == 0)
-                json_put(body, options[k][1], json_of_str(c->args[i + 1]));
-    if (2 * json_object_size(body) - 1 == c->args_n) {
-        api_request_named(c, API_POST, "/user_sources/test", body, trial_put);
-        return;
-    }
-    json_decref(body);
-    call_fail(c, "Usage: auth test USER [--client ID] [--password PASSWORD] [--address IP] [--cert NAME]");
+    for (size_t i = 0; i < array_len(options); i++)
+        if (call_has(c, options[i][0]))
+            json_put(body, options[i][1], json_of_str(call_option(c, options[i][0])));
+    api_request_named(c, API_POST, "/user_sources/test", body, trial_put);
 }

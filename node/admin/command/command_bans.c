@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/command/api_request.h"
 #include "node/admin/command/ban_words.h"
+#include "node/admin/command/listings.h"
 #include "node/admin/kit/act.h"
 
 #include <stdlib.h>
@@ -51,16 +52,15 @@ static void list(struct call *c)
 
 static bool options_read(const struct call *c, json_t *body)
 {
-    uint64_t ms;
-    for (uint32_t i = 2; i + 1 < c->args_n; i += 2) {
-        if (strcmp(c->args[i], "--reason") == 0)
-            json_put(body, "reason", api_request_word(c->args[i + 1]));
-        else if (strcmp(c->args[i], "--for") == 0 && duration_read(c->args[i + 1], &ms))
-            json_put(body, "duration_ms", json_of_u64(ms));
-        else
-            return false;
-    }
-    return c->args_n % 2 == 0;
+    const char *reason = call_option(c, "--reason"), *duration = call_option(c, "--for");
+    uint64_t ms = 0;
+    if (duration && !duration_read(duration, &ms))
+        return false;
+    if (duration)
+        json_put(body, "duration_ms", json_of_u64(ms));
+    if (reason)
+        json_put(body, "reason", api_request_word(reason));
+    return true;
 }
 
 #define BAN_USAGE "Usage: ban add|del " BAN_AS_NAMES " WHO [--for 90s|5m|2h|7d] [--reason TEXT]"
@@ -102,11 +102,34 @@ static void del(struct call *c)
     free(w.who);
 }
 
+static void ban_query_add(json_t *words, const struct arguments *args, const char *as, const char *who)
+{
+    const struct ban_words w = ban_words_read(args->values[0], args->values[1]);
+    ctl_parameter_add(words, as, w.as);
+    ctl_parameter_add(words, who, w.who);
+    free(w.who);
+}
+
+static void banned_clients_query(json_t *words, const struct arguments *args)
+{
+    ban_query_add(words, args, "ban_as", "ban_who");
+}
+
+static void lifted_bans_query(json_t *words, const struct arguments *args)
+{
+    ban_query_add(words, args, "as", "who");
+}
+
 const struct command commands_bans[] = {
-    {"ban", "list", "", "List the bans", 0, 0, COMMAND_LOOKS, list},
+    {"ban", "list", "", "List the bans", 0, 0, COMMAND_LOOKS, .run = list},
     {"ban", "add", "<as> <who> [--for TIME] [--reason TEXT]",
      "Ban by clientid, username, peerhost, peerhost_net, clientid_re or username_re", 2, 6,
-     COMMAND_CHANGES | COMMAND_REPLICATES, add},
-    {"ban", "del", "<as> <who>", "Lift a ban", 2, 2, COMMAND_CHANGES | COMMAND_REPLICATES, del},
+     COMMAND_CHANGES | COMMAND_REPLICATES, .run = add, .does = "ban/Banned {0} {1} on all nodes",
+     .misuse = BAN_USAGE,
+     COMMAND_ASKS("Connected clients that fit", "/clients", "clientid", .query = {"conn_state=connected"},
+                  .query_add = banned_clients_query)},
+    {"ban", "del", "<as> <who>", "Lift a ban", 2, 2, COMMAND_CHANGES | COMMAND_REPLICATES, .run = del,
+     .does = "lift/Lifted the ban of {0} {1}",
+     COMMAND_ASKS("Bans that match", "/banned", "who", .query_add = lifted_bans_query)},
     {0},
 };

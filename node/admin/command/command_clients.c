@@ -218,12 +218,12 @@ static void away_call(struct shard *sh, void *arg)
 }
 
 /* Without a unit it would be seconds, which nobody means here. */
-static bool away_read(const struct call *c, uint64_t *ms)
+static bool away_read(const struct arguments *args, uint64_t *ms)
 {
-    const char *time = c->args[1];
+    const char *time = arguments_option(args, "--away");
     size_t n = strlen(time);
     /* A unit in small letters is required: whoever writes 6M may mean months, not minutes. */
-    return strcmp(c->args[0], "--away") == 0 && duration_read(time, ms) && time[n - 1] >= 'a';
+    return duration_read(time, ms) && time[n - 1] >= 'a';
 }
 
 static bool produce_discarded(struct call *c, struct away_call x)
@@ -239,11 +239,21 @@ static bool produce_discarded(struct call *c, struct away_call x)
     return call_shards_go_on(c, x.result);
 }
 
-static bool produce_away(struct call *c)
+/* Returns the time up to which the sessions to discard went offline; 0 matches none. */
+static uint64_t away_until_ms(const struct arguments *args)
 {
     uint64_t away_ms, now_ms = wall_ms();
-    return produce_discarded(
-        c, (struct away_call){.until_ms = away_read(c, &away_ms) && away_ms < now_ms ? now_ms - away_ms : 0});
+    return away_read(args, &away_ms) && away_ms < now_ms ? now_ms - away_ms : 0;
+}
+
+static void away_query(json_t *words, const struct arguments *args)
+{
+    json_push(words, json_sprintf("lte_disconnected_at=%llu", (unsigned long long)away_until_ms(args)));
+}
+
+static bool produce_away(struct call *c)
+{
+    return produce_discarded(c, (struct away_call){.until_ms = away_until_ms(&c->parsed)});
 }
 
 static bool produce_purged(struct call *c)
@@ -273,32 +283,46 @@ static void sessions_discard_user(struct call *c)
 static void sessions_discard_away(struct call *c)
 {
     uint64_t ms;
-    if (away_read(c, &ms))
+    if (away_read(&c->parsed, &ms))
         c->produce = produce_away;
     else
-        call_fail(c, "Either a client id, or --away and a time with its unit, such as 30d.");
+        call_misused(c);
 }
 
 const struct command commands_clients[] = {
     {"clients", "list", "", "List all clients: connected ones, and those whose session is kept", 0, 0,
-     COMMAND_LISTS, clients_list},
+     COMMAND_LISTS, .run = clients_list},
     {"clients", "show", "<clientid>", "Show one client: address, user name, times, queue", 1, 1,
-     COMMAND_FINDS_CLIENT, clients_show},
+     COMMAND_FINDS_CLIENT, .run = clients_show},
     {"clients", "refused", "", "List who was refused in the last five minutes, and why", 0, 0, COMMAND_LOOKS,
-     command_refused_clients},
+     .run = command_refused_clients},
     {"clients", "kick", "<clientid>", "Disconnect a client; it may come back at once", 1, 1,
-     COMMAND_CHANGES | COMMAND_FINDS_CLIENT, clients_kick},
+     COMMAND_CHANGES | COMMAND_FINDS_CLIENT, .run = clients_kick,
+     .does = "disconnect/Disconnected the client {0}"},
     {"sessions", "list", "", "List all sessions, with the messages that wait in each", 0, 0, COMMAND_LISTS,
-     sessions_list},
-    {"sessions", "show", "<clientid>", "Show a session", 1, 1, COMMAND_FINDS_CLIENT, sessions_show},
+     .run = sessions_list},
+    {"sessions", "show", "<clientid>", "Show a session", 1, 1, COMMAND_FINDS_CLIENT, .run = sessions_show},
     {"sessions", "discard", "<clientid>", "Delete a session with its messages, and disconnect its client", 1,
-     1, COMMAND_CHANGES | COMMAND_FINDS_CLIENT, sessions_discard},
+     1, COMMAND_CHANGES | COMMAND_FINDS_CLIENT, .run = sessions_discard,
+     .does = "delete/Deleted the session {0} with its messages",
+     COMMAND_ASKS("Messages in the session", "/clients", "clientid", .query = {"clientid={0}"},
+                  .sum = {"mqueue_len", "inflight_cnt"})},
     {"sessions", "discard", "--away <time>",
      "Delete the sessions that have been offline for this time, such as 30d", 2, 2,
-     COMMAND_CHANGES | COMMAND_LISTS, sessions_discard_away},
+     COMMAND_CHANGES | COMMAND_LISTS, .run = sessions_discard_away,
+     .does = "delete/Deleted all sessions that were offline for {--away}, with their messages",
+     .misuse = "Either a client id, or --away and a time with its unit, such as 30d.",
+     COMMAND_ASKS("Sessions that are away for so long", "/clients", "clientid",
+                  .query = {"holds_queue=false"}, .query_add = away_query)},
     {"sessions", "discard-user", "<user>", "Delete all sessions of a user, and disconnect their clients", 1,
-     1, COMMAND_CHANGES | COMMAND_LISTS | COMMAND_NEEDS_ALL, sessions_discard_user},
+     1, COMMAND_CHANGES | COMMAND_LISTS | COMMAND_NEEDS_ALL, .run = sessions_discard_user,
+     .does = "delete/Deleted all sessions of the user {0}, with their messages",
+     COMMAND_ASKS("Sessions of this user", "/clients", "clientid", .query = {"username={0}"})},
     {"sessions", "purge", "[<user>]", "Delete the sessions of deleted users, with their messages", 0, 1,
-     COMMAND_CHANGES | COMMAND_LISTS, sessions_purge},
+     COMMAND_CHANGES | COMMAND_LISTS, .run = sessions_purge,
+     .does =
+         "delete/Deleted all sessions of the deleted user {0}|delete/Deleted all sessions of deleted users",
+     COMMAND_ASKS("Sessions that match", "/clients", "clientid",
+                  .query = {"user_deleted=true", "username={0}"})},
     {0},
 };

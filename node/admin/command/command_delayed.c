@@ -49,7 +49,10 @@ static void delete (struct call *c)
 }
 
 const struct command commands_delayed[] = {
-    {"delayed", "list", "", "List the delayed messages that wait on this node", 0, 0, COMMAND_LOOKS, list},
-    {"delayed", "delete", "<id>", "Delete a delayed message", 1, 1, COMMAND_CHANGES | COMMAND_FINDS, delete},
+    {"delayed", "list", "", "List the delayed messages that wait on this node", 0, 0, COMMAND_LOOKS,
+     .run = list},
+    {"delayed", "delete", "<id>", "Delete a delayed message", 1, 1, COMMAND_CHANGES | COMMAND_FINDS,
+     .run = delete, .does = "delete/Deleted 1 delayed message ({0})",
+     COMMAND_ASKS("Delayed messages in all", "/mqtt/delayed/messages", "topic")},
     {0},
 };

@@ -104,13 +104,13 @@ static void listeners_restart(struct call *c)
 
 const struct command commands_listeners[] = {
     {"listeners", NULL, "", "List the listeners, with their connections and what they refused", 0, 0,
-     COMMAND_LOOKS, listeners_list},
-    {"listeners", "list", "", "Same as listeners", 0, 0, COMMAND_LOOKS, listeners_list},
+     COMMAND_LOOKS, .run = listeners_list},
+    {"listeners", "list", "", "Same as listeners", 0, 0, COMMAND_LOOKS, .run = listeners_list},
     {"listeners", "start", "<id>", "Start a listener of this node, such as tcp:default", 1, 1,
-     COMMAND_CHANGES, listeners_start},
+     COMMAND_CHANGES, .run = listeners_start, .does = "start/Started the listener {0} on this node"},
     {"listeners", "stop", "<id>", "Take no new connections until this node restarts; open ones stay", 1, 1,
-     COMMAND_CHANGES, listeners_stop},
+     COMMAND_CHANGES, .run = listeners_stop, .does = "stop/Stopped the listener {0} on this node"},
     {"listeners", "restart", "<id>", "Stop and start a listener; open connections stay", 1, 1,
-     COMMAND_CHANGES, listeners_restart},
+     COMMAND_CHANGES, .run = listeners_restart, .does = "restart/Restarted the listener {0} on this node"},
     {0},
 };

@@ -58,7 +58,7 @@ static void status(struct call *c)
 
 const struct command commands_overload[] = {
     {"olp", NULL, "", "Show whether the node is overloaded, and which load it sheds", 0, 0, COMMAND_ROWS,
-     status},
-    {"olp", "status", "", "Same as olp", 0, 0, COMMAND_ROWS, status},
+     .run = status},
+    {"olp", "status", "", "Same as olp", 0, 0, COMMAND_ROWS, .run = status},
     {0},
 };

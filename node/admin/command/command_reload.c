@@ -44,19 +44,17 @@ static void reloaded_put(struct call *c, const struct api_call *result)
 static void reload(struct call *c)
 {
     static const struct api_wording wordings[] = {{"", "{}Nothing has changed."}, {0}};
-    if (c->args_n && !call_has(c, "--all-nodes")) {
-        call_fail(c, "Usage: reload [--all-nodes]");
-        return;
-    }
-    if (c->args_n)
+    if (call_has(c, "--all-nodes"))
         text_printf(&c->out, "%s:\n", node_conf(c->env->conf.node)->name);
     API_REQUEST(c, API_POST, "/configs/reload", .put = reloaded_put, .wordings = wordings);
 }
 
 const struct command commands_reload[] = {
     {"reload", NULL, "[--all-nodes]", "Read the configuration, users, ACL and certificates again", 0, 1,
-     COMMAND_CHANGES | COMMAND_NODES | COMMAND_NEEDS_ALL, reload},
+     COMMAND_CHANGES | COMMAND_NODES | COMMAND_NEEDS_ALL, .run = reload,
+     .does = "reload/Reloaded the configuration", .misuse = "Usage: reload [--all-nodes]"},
     {"conf", "reload", "[--all-nodes]", "Same as reload", 0, 1,
-     COMMAND_CHANGES | COMMAND_NODES | COMMAND_NEEDS_ALL, reload},
+     COMMAND_CHANGES | COMMAND_NODES | COMMAND_NEEDS_ALL, .run = reload,
+     .does = "reload/Reloaded the configuration", .misuse = "Usage: reload [--all-nodes]"},
     {0},
 };

@@ -72,9 +72,12 @@ static void clean(struct call *c)
 }
 
 const struct command commands_retainer[] = {
-    {"retainer", "info", "", "Show how many retained messages there are", 0, 0, COMMAND_ROWS, info},
-    {"retainer", "topics", "[<filter>]", "List the topics of retained messages", 0, 1, COMMAND_LOOKS, topics},
+    {"retainer", "info", "", "Show how many retained messages there are", 0, 0, COMMAND_ROWS, .run = info},
+    {"retainer", "topics", "[<filter>]", "List the topics of retained messages", 0, 1, COMMAND_LOOKS,
+     .run = topics},
     {"retainer", "clean", "[<topic or filter>]",
-     "Delete retained messages on all nodes: those that match, or all", 0, 1, COMMAND_CHANGES, clean},
+     "Delete retained messages on all nodes: those that match, or all", 0, 1, COMMAND_CHANGES, .run = clean,
+     .does = "delete the retained messages of {0}, on all nodes|delete all retained messages, on all nodes",
+     COMMAND_ASKS("Messages that match", "/mqtt/retainer/messages", "topic", .query = {"topic={0}"})},
     {0},
 };

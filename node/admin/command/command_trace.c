@@ -9,38 +9,28 @@
 
 enum { DURATION_S = 30 * 60, DURATION_S_MAX = 7 * 24 * 3600 };
 
-static bool option_take(json_t *body, const char *name, const char *value)
-{
-    uint64_t ms;
-    if (strcmp(name, "--to") == 0)
-        json_put(body, "name", json_of_str(value));
-    else if (strcmp(name, "--payload") == 0)
-        json_put(body, "payload_encode", json_of_str(value));
-    else if (strcmp(name, "--duration") == 0 && duration_read(value, &ms) && ms / 1000 <= DURATION_S_MAX)
-        json_put(body, "end_at", json_of_time(wall_ms() + ms / 1000 * 1000));
-    else
-        return false;
-    return true;
-}
+static const char trace_usage[] =
+    "Usage: trace start client|topic|ip_address VALUE [--to NAME] [--duration 90s|5m|2h|7d] "
+    "[--payload hidden|text|hex] [--all-nodes]\n--all-nodes needs --to.";
+static const char trace_end_usage[] = "Only --all-nodes may follow the name.";
 
 static bool body_read(const struct call *c, json_t *body)
 {
     enum trace_by by;
-    if (!trace_by_find(c->args[0], &by))
+    const char *name = call_option(c, "--to"), *duration = call_option(c, "--duration");
+    uint64_t ms = (uint64_t)DURATION_S * 1000;
+    if (!trace_by_find(c->args[0], &by) || (duration && !duration_read(duration, &ms)) ||
+        ms / 1000 > DURATION_S_MAX)
         return false;
     const char *type = by == TRACE_CLIENT ? "clientid" : c->args[0];
     json_put(body, "type", json_of_str(type));
     json_put(body, type, api_request_word(c->args[1]));
-    json_put(body, "end_at", json_of_time(wall_ms() + (uint64_t)DURATION_S * 1000));
-    const bool is_all = strcmp(c->args[c->args_n - 1], "--all-nodes") == 0 && c->args_n % 2;
-    for (uint32_t i = 2; i + 1 < c->args_n; i += 2)
-        if (!option_take(body, c->args[i], c->args[i + 1]))
-            return false;
-    if (is_all)
-        return json_str(body, "name") != NULL;
-    if (!json_str(body, "name"))
-        json_put(body, "name", json_sprintf("trace-%llu", (unsigned long long)wall_ms()));
-    return c->args_n % 2 == 0 && !call_has(c, "--all-nodes");
+    json_put(body, "end_at", json_of_time(wall_ms() + ms / 1000 * 1000));
+    json_put(body, "name",
+             name ? json_of_str(name) : json_sprintf("trace-%llu", (unsigned long long)wall_ms()));
+    if (call_has(c, "--payload"))
+        json_put(body, "payload_encode", json_of_str(call_option(c, "--payload")));
+    return name || !call_has(c, "--all-nodes");
 }
 
 static void started_put(struct call *c, const struct api_call *result)
@@ -52,12 +42,9 @@ static void started_put(struct call *c, const struct api_call *result)
 
 static void start(struct call *c)
 {
-    static const char usage[] =
-        "Usage: trace start client|topic|ip_address VALUE [--to NAME] [--duration 90s|5m|2h|7d] "
-        "[--payload hidden|text|hex] [--all-nodes]\n--all-nodes needs --to.";
     static const char too_long[] = "Not started: a name has letters, digits, _ and -, at most 64; a value 1 "
                                    "to 1024 bytes; a topic is a filter.";
-    static const struct api_wording wordings[] = {{"payload_encode: ", usage},
+    static const struct api_wording wordings[] = {{"payload_encode: ", trace_usage},
                                                   {"name: must", too_long},
                                                   {"clientid: ", too_long},
                                                   {"topic: ", too_long},
@@ -69,7 +56,7 @@ static void start(struct call *c)
         API_REQUEST(c, API_POST, "/trace", .body = json_incref(body), .put = started_put,
                     .wordings = wordings);
     else
-        call_fail(c, usage);
+        call_misused(c);
     json_decref(body);
 }
 
@@ -97,10 +84,7 @@ static void list(struct call *c)
 
 static void end(struct call *c, enum api_method method, const char *path)
 {
-    if (c->args_n > 1 && strcmp(c->args[1], "--all-nodes") != 0)
-        call_fail(c, "Only --all-nodes may follow the name.");
-    else
-        API_REQUEST(c, method, path, .params = {c->args[0]}, .says_not_found = true);
+    API_REQUEST(c, method, path, .params = {c->args[0]}, .says_not_found = true);
 }
 
 static void stop(struct call *c)
@@ -114,13 +98,15 @@ static void del(struct call *c)
 }
 
 const struct command commands_trace[] = {
-    {"trace", "list", "", "List the traces of this node", 0, 0, COMMAND_LOOKS, list},
+    {"trace", "list", "", "List the traces of this node", 0, 0, COMMAND_LOOKS, .run = list},
     {"trace", "start", "<by> <value> [--to NAME] [--duration TIME] [--payload hidden|text|hex] [--all-nodes]",
      "Write every packet of a client, topic or ip_address to a file", 2, 9, COMMAND_CHANGES | COMMAND_NODES,
-     start},
+     .run = start, .does = "start/Started a trace of the {0} {1}", .misuse = trace_usage},
     {"trace", "stop", "<name> [--all-nodes]", "End a trace and keep its file", 1, 2,
-     COMMAND_CHANGES | COMMAND_NODES, stop},
+     COMMAND_CHANGES | COMMAND_NODES, .run = stop, .does = "stop/Stopped the trace {0}",
+     .misuse = trace_end_usage},
     {"trace", "delete", "<name> [--all-nodes]", "End a trace and delete its file", 1, 2,
-     COMMAND_CHANGES | COMMAND_NODES, del},
+     COMMAND_CHANGES | COMMAND_NODES, .run = del, .does = "delete/Deleted the trace {0} with its file",
+     .misuse = trace_end_usage, COMMAND_ASKS("Traces of this name", "/trace", "name", .is_whole = true)},
     {0},
 };

@@ -81,14 +81,17 @@ static void slow_clear(struct call *c)
 
 const struct command commands_watch[] = {
     {"topic_metrics", "list", "", "Show how many messages the counted topics had", 0, 0, COMMAND_LOOKS,
-     metrics_list},
+     .run = metrics_list},
     {"topic_metrics", "register", "<topic>", "Count the messages of a topic on all nodes, until they stop", 1,
-     1, COMMAND_CHANGES | COMMAND_LISTS, metrics_register},
+     1, COMMAND_CHANGES | COMMAND_LISTS, .run = metrics_register,
+     .does = "start/Started counting the messages of {0}"},
     {"topic_metrics", "unregister", "<topic>", "Stop counting the messages of a topic on all nodes", 1, 1,
-     COMMAND_CHANGES, metrics_unregister},
+     COMMAND_CHANGES, .run = metrics_unregister, .does = "delete/Deleted the counters of {0}",
+     COMMAND_ASKS("Counted topics of this name", "/mqtt/topic_metrics", "topic", .is_whole = true)},
     {"slow_subs", "list", "", "List the clients that took longest to acknowledge a message", 0, 0,
-     COMMAND_LOOKS, slow_list},
+     COMMAND_LOOKS, .run = slow_list},
     {"slow_subs", "clear", "", "Empty the list of slow clients on all nodes", 0, 0, COMMAND_CHANGES,
-     slow_clear},
+     .run = slow_clear, .does = "empty/Emptied the list of slow clients",
+     COMMAND_ASKS("Entries", "/slow_subscriptions", "clientid")},
     {0},
 };

@@ -2,8 +2,8 @@
 #ifndef COVEY_ADMIN_COMMAND_LISTINGS_H
 #define COVEY_ADMIN_COMMAND_LISTINGS_H
 
-/* The listings of `covey ctl` that have tables and JSON, and where their rows come from; and the
- * commands that ask before they run. Modules have the rows, and the command line reads them. */
+/* The listings of `covey ctl` that have tables and JSON, and where their rows come from.
+ * Modules have the rows, and the command line reads them. */
 
 #include "node/admin/kit/json.h"
 
@@ -14,11 +14,10 @@ enum listing_source {
     LISTING_COMMAND, /* the command itself, with COMMAND_JSON */
 };
 enum listing_flags {
-    LISTING_ON_REQUEST = 1,    /* without an option, a terminal gets the node's own text too */
-    LISTING_ALWAYS = 2,        /* the node has no text of its own: a pipe gets the table too */
-    LISTING_WITH_ARGUMENT = 4, /* the word behind the command is its argument, whatever it looks like */
-    LISTING_OF_ONE = 8,        /* fails without a row */
-    LISTING_ONE_ON_REQUEST = LISTING_ON_REQUEST | LISTING_WITH_ARGUMENT | LISTING_OF_ONE,
+    LISTING_ON_REQUEST = 1, /* without an option, a terminal gets the node's own text too */
+    LISTING_ALWAYS = 2,     /* the node has no text of its own: a pipe gets the table too */
+    LISTING_OF_ONE = 4,     /* fails without a row */
+    LISTING_ONE_ON_REQUEST = LISTING_ON_REQUEST | LISTING_OF_ONE,
 };
 
 struct ctl_listing {
@@ -44,21 +43,14 @@ struct ctl_listing {
 #define CTL_COMMAND(group_, verb_, columns_) \
     .group = group_, .verb = verb_, .source = LISTING_COMMAND, .columns = columns_
 
-/* A command that asks first, and the list of the HTTP API that has what it hits. */
-struct ctl_question {
-    const char *group, *verb;
-    size_t words_min;
-    const char *path, *field; /* a few values of the field are shown */
-    void (*filter_add)(json_t *query, const char *const *words, size_t n);
-    const char *effect, *counted;
-    const char *count_fields[2]; /* of the first row, added up; NULL: the rows are counted */
-    size_t words_max;            /* with more words it hits one thing, and does not ask; 0: any number */
-};
+#define LISTING_OPTIONS                                                                                      \
+    "[--json] [--all-nodes] [--node NAME] [--tenant NAME] [--search TEXT] [--sort FIELD] [--desc] [--limit " \
+    "N]"
 
-/* Returns the listing that the words begin with, or NULL. */
-const struct ctl_listing *ctl_listing_find(const char *const *words, size_t n);
-/* Returns the question of the command that the words name, or NULL. */
-const struct ctl_question *ctl_question_find(const char *const *words, size_t n);
+struct command;
+
+/* Returns the command's listing, or NULL. */
+const struct ctl_listing *ctl_listing_of(const struct command *m);
 /* Appends the word NAME=VALUE, for `covey ctl api`, unless value is NULL. */
 void ctl_parameter_add(json_t *words, const char *name, const char *value);
 

@@ -15,7 +15,7 @@ enum { READ_PAGE_MESSAGES = 1000, READ_POLL_MS = 1, FOLLOW_PAUSE_MS = 100 };
 
 struct history_option {
     const char *word, *field;
-    json_t *(*value_of)(const char *text); /* NULL: the option takes no value */
+    json_t *(*value_of)(const char *text);
 };
 
 /* A text that is no number stays a string, and is refused later. */
@@ -38,58 +38,33 @@ static json_t *usernames_of(const char *text)
     return names;
 }
 
-static uint32_t options_end(const struct call *c)
+/* Returns the fields of the given options. NULL: the call has failed. */
+static json_t *option_fields(struct call *c, const struct history_option *options)
 {
-    return c->args_n - call_is_dry_run(c);
-}
-
-/* Reads the option at c->args[*at], with its value behind "=" or in the next word. */
-static void option_take(struct call *c, const struct history_option *o, uint32_t *at, json_t *fields)
-{
-    const char *word = c->args[(*at)++];
-    const struct bytes name = bytes_of(word, strcspn(word, "="));
-    while (o->word && !bytes_eq(name, bytes_str(o->word)))
-        o++;
-    if (!o->word || (!o->value_of && word[name.n]))
-        call_failf(c, "Usage: history %s %s", c->command->verb, c->command->args);
-    else if (!o->value_of)
-        json_put(fields, o->field, json_true());
-    else if (word[name.n] || *at < options_end(c))
-        json_put(fields, o->field, o->value_of(word[name.n] ? word + name.n + 1 : c->args[(*at)++]));
-    else
-        call_failf(c, "%s needs a value.", o->word);
-}
-
-/* Returns the fields of the options from c->args[at] on. NULL: the call has failed. */
-static json_t *options_parse(struct call *c, const struct history_option *options, uint32_t at)
-{
-    json_t *fields = json_object();
-    for (uint32_t i = 0; i < c->args_n && !c->status; i++)
-        if (!utf8_is_valid(bytes_str(c->args[i])))
+    for (uint32_t i = 0; i < c->words_n; i++) {
+        if (!utf8_is_valid(bytes_str(c->words[i]))) {
             call_fail(c, "The arguments must be UTF-8.");
-    while (at < options_end(c) && !c->status)
-        option_take(c, options, &at, fields);
-    if (!c->status)
-        return fields;
-    json_decref(fields);
-    return NULL;
-}
-
-static bool flag_take(json_t *fields, const char *name)
-{
-    return json_object_del(fields, name) == 0;
+            return NULL;
+        }
+    }
+    json_t *fields = json_object();
+    for (const struct history_option *o = options; o->word; o++)
+        if (call_has(c, o->word))
+            json_put(fields, o->field, o->value_of(call_option(c, o->word)));
+    return fields;
 }
 
 /* ---- histories ---- */
 
-static json_t *definition_parse(struct call *c, uint32_t at)
+static json_t *definition_parse(struct call *c)
 {
-    static const struct history_option options[] = {
-        {"--max-age", "max_age", json_of_str}, {"--max-bytes", "max_bytes", json_of_str},
-        {"--qos", "qos", number_of},           {"--readers", "readers", usernames_of},
-        {"--any-reader", "any_reader", NULL},  {0}};
-    json_t *body = options_parse(c, options, at);
-    if (body && flag_take(body, "any_reader") && !json_object_get(body, "readers"))
+    static const struct history_option options[] = {{"--max-age", "max_age", json_of_str},
+                                                    {"--max-bytes", "max_bytes", json_of_str},
+                                                    {"--qos", "qos", number_of},
+                                                    {"--readers", "readers", usernames_of},
+                                                    {0}};
+    json_t *body = option_fields(c, options);
+    if (body && call_has(c, "--any-reader") && !json_object_get(body, "readers"))
         json_put(body, "readers", json_null());
     return body;
 }
@@ -103,7 +78,7 @@ static void dry_run_request(struct call *c, enum api_method method, const char *
 
 static void ctl_history_create(struct call *c)
 {
-    json_t *body = definition_parse(c, 2);
+    json_t *body = definition_parse(c);
     if (!body)
         return;
     json_put(body, "name", json_of_str(c->args[0]));
@@ -116,7 +91,7 @@ static void ctl_history_create(struct call *c)
 
 static void ctl_history_set(struct call *c)
 {
-    json_t *body = definition_parse(c, 1);
+    json_t *body = definition_parse(c);
     if (body && call_is_dry_run(c))
         dry_run_request(c, API_PUT, "/histories/{name}", c->args[0], body);
     else if (body)
@@ -225,21 +200,19 @@ static void ctl_history_read(struct call *c)
                                                     {"--until", "until", until_of},
                                                     {"--every", "every", json_of_str},
                                                     {"--limit", "limit", number_of},
-                                                    {"--json", "json", NULL},
-                                                    {"--follow", "follow", NULL},
                                                     {0}};
-    json_t *query = options_parse(c, options, 1);
+    json_t *query = option_fields(c, options);
     if (!query)
         return;
     const struct ctl_read r = {.query = query,
-                               .is_json = flag_take(query, "json"),
+                               .is_json = call_has(c, "--json"),
                                .left =
                                    json_object_get(query, "limit") ? json_int(query, "limit", 0) : INT64_MAX};
     json_put(query, "topic", json_of_str(c->args[0]));
     c->state = mem_dup(&r, sizeof r);
     c->state_free = ctl_read_free;
     c->may_stall = true;
-    c->is_endless = flag_take(query, "follow");
+    c->is_endless = call_has(c, "--follow");
     if (!r.left)
         call_fail(c, "--limit takes a number above 0.");
     else if (c->is_endless && (json_str(query, "until") || json_str(query, "every")))
@@ -252,19 +225,24 @@ static void ctl_history_read(struct call *c)
 
 const struct command commands_history[] = {
     {"history", "list", "", "List the histories, with their sizes and readers", 0, 0, COMMAND_LOOKS,
-     ctl_history_get},
-    {"history", "show", "<name>", "Show one history, with its limits", 1, 1, COMMAND_LOOKS, ctl_history_get},
+     .run = ctl_history_get},
+    {"history", "show", "<name>", "Show one history, with its limits", 1, 1, COMMAND_LOOKS,
+     .run = ctl_history_get},
     {"history", "create", "<name> <filter> " DEFINITION_OPTIONS " [--dry-run] [--yes]",
      "Record the messages of a topic filter, by default for 7d and up to 1GB", 2, 11,
-     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, ctl_history_create},
+     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, .run = ctl_history_create,
+     .does = "create/Created the history {0} of {1}", .unlisted = "[--any-reader]"},
     {"history", "set", "<name> " DEFINITION_OPTIONS " [--any-reader] [--dry-run] [--yes]",
      "Change a history; a lower limit deletes its oldest messages", 2, 11,
-     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, ctl_history_set},
+     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, .run = ctl_history_set,
+     .does = "change/Changed the history {0}"},
     {"history", "delete", "<name>", "Delete a history with its messages", 1, 1,
-     COMMAND_CHANGES | COMMAND_REPLICATES, ctl_history_delete},
+     COMMAND_CHANGES | COMMAND_REPLICATES, .run = ctl_history_delete,
+     .does = "delete/Deleted the history {0} with its messages",
+     COMMAND_ASKS("Recorded messages", "/histories", "topic", .query = {"name={0}"}, .sum = {"messages"})},
     {"history", "read",
      "<filter> [--from <when>] [--until <when>] [--every <duration>] [--limit <n>] [--json] [--follow]",
      "Show recorded messages; <when> is a duration such as 2h, an RFC 3339 time, or @POSITION", 1, 11,
-     COMMAND_MAY_PAUSE, ctl_history_read},
+     COMMAND_MAY_PAUSE, .run = ctl_history_read},
     {0},
 };

@@ -131,26 +131,7 @@ static const struct ctl_listing history_listings[] = {
     {CTL_PAGES("history", "list", "/histories", HISTORY_COLUMNS), .flags = LISTING_ALWAYS},
     {CTL_PAGES("history", "show", "/histories", HISTORY_COLUMNS),
      .fields = HISTORY_COLUMNS " max_age max_bytes qos readers last_position origin node", .argument = "name",
-     .flags = LISTING_ALWAYS | LISTING_WITH_ARGUMENT | LISTING_OF_ONE},
-    {0},
-};
-
-static void history_name_filter(json_t *query, const char *const *words, size_t n)
-{
-    (void)n;
-    ctl_parameter_add(query, "name", words[2]);
-}
-
-static const struct ctl_question history_questions[] = {
-    {.group = "history",
-     .verb = "delete",
-     .words_min = 3,
-     .path = "/histories",
-     .field = "topic",
-     .filter_add = history_name_filter,
-     .effect = "This deletes the history with its messages.",
-     .counted = "Recorded messages",
-     .count_fields = {"messages"}},
+     .flags = LISTING_ALWAYS | LISTING_OF_ONE},
     {0},
 };
 
@@ -159,7 +140,6 @@ const struct admin_module history_module = {
     .commands = {commands_history},
     .help_groups = {[HELP_MESSAGES] = "history"},
     .listings = history_listings,
-    .questions = history_questions,
     .alarms = {history_alarms},
     .tick = history_alarms_check,
     .metrics_put = history_metrics_put,

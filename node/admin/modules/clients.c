@@ -2,7 +2,6 @@
 /* The modules of clients, their subscriptions, and bans. */
 #include "node/admin/backlog/backlogs.h"
 #include "node/admin/command.h"
-#include "node/admin/command/ban_words.h"
 #include "node/admin/command/listings.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
@@ -32,34 +31,12 @@ extern const struct command commands_clients[], commands_topics[], commands_shar
 static const struct ctl_listing client_listings[] = {
     {CTL_PAGES("clients", "list", "/clients", CTL_CLIENT_COLUMNS)},
     {CTL_PAGES("clients", "show", "/clients", CTL_CLIENT_COLUMNS), .fields = CLIENT_FIELDS,
-     .argument = "clientid", .flags = LISTING_WITH_ARGUMENT | LISTING_OF_ONE},
+     .argument = "clientid", .flags = LISTING_OF_ONE},
     {CTL_PAGES("clients", "refused", "/refused_clients", "at clientid count node reason"), .newest_by = "at",
      .flags = LISTING_ALWAYS},
     {CTL_PAGES("sessions", "list", "/clients", CTL_SESSION_COLUMNS)},
     {CTL_PAGES("sessions", "show", "/clients", CTL_SESSION_COLUMNS), .fields = PRESENCE_FIELDS SESSION_FIELDS,
-     .argument = "clientid", .flags = LISTING_WITH_ARGUMENT | LISTING_OF_ONE},
-    {0},
-};
-
-static void away_filter(json_t *query, const char *const *words, size_t n)
-{
-    uint64_t ms, now_ms = wall_ms();
-    (void)n;
-    const bool is_time = duration_read(words[3], &ms) && ms < now_ms;
-    json_push(query,
-              json_sprintf("lte_disconnected_at=%llu", (unsigned long long)(is_time ? now_ms - ms : 0)));
-    ctl_parameter_add(query, "holds_queue", "false");
-}
-
-static const struct ctl_question client_questions[] = {
-    {.group = "sessions",
-     .verb = "discard",
-     .words_min = 4,
-     .path = "/clients",
-     .field = "clientid",
-     .filter_add = away_filter,
-     .effect = "This deletes sessions with their messages, on all nodes.",
-     .counted = "Sessions that are away for so long"},
+     .argument = "clientid", .flags = LISTING_OF_ONE},
     {0},
 };
 
@@ -68,7 +45,6 @@ const struct admin_module clients_module = {
     .commands = {commands_clients},
     .help_groups = {[HELP_CLIENTS] = "clients sessions"},
     .listings = client_listings,
-    .questions = client_questions,
 };
 
 /* ---- subscriptions ---- */
@@ -78,7 +54,7 @@ const struct admin_module clients_module = {
 static const struct ctl_listing subscription_listings[] = {
     {CTL_PAGES("subscriptions", "list", "/subscriptions", CTL_SUBSCRIPTION_COLUMNS)},
     {CTL_ARRAY("subscriptions", "show", "/clients/{}/subscriptions", CTL_SUBSCRIPTION_COLUMNS),
-     .flags = LISTING_ON_REQUEST | LISTING_WITH_ARGUMENT},
+     .flags = LISTING_ON_REQUEST},
     {CTL_PAGES("topics", "list", "/topics", "topic node")},
     {CTL_PAGES("topics", "show", "/topics", "topic node"), .argument = "topic",
      .flags = LISTING_ONE_ON_REQUEST},
@@ -104,43 +80,13 @@ static const struct ctl_listing group_listings[] = {
      .flags = LISTING_ALWAYS},
     {CTL_ARRAY("shared_groups", "members", "/shared_groups/{}/members",
                "clientid deliveries inflight stalled"),
-     .flags = LISTING_ALWAYS | LISTING_WITH_ARGUMENT},
+     .flags = LISTING_ALWAYS},
     {CTL_ARRAY("shared_groups", "peek", "/shared_groups/{}/backlog",
                "publish_at topic qos inflight payload_size attempts id"),
-     .flags = LISTING_ALWAYS | LISTING_WITH_ARGUMENT},
+     .flags = LISTING_ALWAYS},
     {CTL_ARRAY("dead_letters", "list", "/shared_groups/{}/dead_letters",
                "id publish_at topic reason attempts payload_size"),
-     .flags = LISTING_ALWAYS | LISTING_WITH_ARGUMENT},
-    {0},
-};
-
-static void group_filter(json_t *query, const char *const *words, size_t n)
-{
-    (void)n;
-    ctl_parameter_add(query, "topic", words[2]);
-}
-
-static const struct ctl_question group_questions[] = {
-    {.group = "shared_groups",
-     .verb = "purge",
-     .words_min = 3,
-     .words_max = 3,
-     .path = "/shared_groups",
-     .field = "topic",
-     .filter_add = group_filter,
-     .effect = "This deletes all jobs of the shared subscription.",
-     .counted = "Jobs that are not done",
-     .count_fields = {"backlog", "inflight"}},
-    {.group = "dead_letters",
-     .verb = "del",
-     .words_min = 3,
-     .words_max = 3,
-     .path = "/shared_groups",
-     .field = "topic",
-     .filter_add = group_filter,
-     .effect = "This deletes all dead letters of the shared subscription.",
-     .counted = "Dead letters",
-     .count_fields = {"dead_letters"}},
+     .flags = LISTING_ALWAYS},
     {0},
 };
 
@@ -149,7 +95,6 @@ const struct admin_module shared_groups_module = {
     .commands = {commands_shared_groups},
     .help_groups = {[HELP_MESSAGES] = "shared_groups dead_letters"},
     .listings = group_listings,
-    .questions = group_questions,
     .alarms = {backlog_alarms},
     .tick = backlogs_alarms_check,
     .metrics_put = backlogs_metrics_put,
@@ -162,32 +107,9 @@ static const struct ctl_listing ban_listings[] = {
     {0},
 };
 
-static void ban_filter(json_t *query, const char *const *words, size_t n)
-{
-    const struct ban_words w = ban_words_read(words[2], words[3]);
-    (void)n;
-    ctl_parameter_add(query, "conn_state", "connected");
-    ctl_parameter_add(query, "ban_as", w.as);
-    ctl_parameter_add(query, "ban_who", w.who);
-    free(w.who);
-}
-
-static const struct ctl_question ban_questions[] = {
-    {.group = "ban",
-     .verb = "add",
-     .words_min = 4,
-     .path = "/clients",
-     .field = "clientid",
-     .filter_add = ban_filter,
-     .effect = "This disconnects every client that fits, on all nodes, and keeps it out.",
-     .counted = "Connected clients that fit"},
-    {0},
-};
-
 const struct admin_module bans_module = {
     .routes = {api_routes_banned},
     .commands = {commands_bans},
     .help_groups = {[HELP_ACCESS] = "ban"},
     .listings = ban_listings,
-    .questions = ban_questions,
 };

@@ -16,29 +16,11 @@ static const struct ctl_listing retained_listings[] = {
     {0},
 };
 
-static void retained_filter(json_t *query, const char *const *words, size_t n)
-{
-    ctl_parameter_add(query, "topic", n > 2 ? words[2] : NULL);
-}
-
-static const struct ctl_question retained_questions[] = {
-    {.group = "retainer",
-     .verb = "clean",
-     .words_min = 2,
-     .path = "/mqtt/retainer/messages",
-     .field = "topic",
-     .filter_add = retained_filter,
-     .effect = "This deletes retained messages, on all nodes.",
-     .counted = "Messages that match"},
-    {0},
-};
-
 const struct admin_module messages_module = {
     .routes = {api_routes_retained, api_routes_publish, api_routes_topic_rules},
     .commands = {commands_retainer},
     .help_groups = {[HELP_MESSAGES] = "retainer"},
     .listings = retained_listings,
-    .questions = retained_questions,
 };
 
 static const struct ctl_listing delayed_listings[] = {

@@ -54,11 +54,7 @@ void cluster_status_put(struct call *c)
 
 static void status(struct call *c)
 {
-    bool is_json = c->args_n && strcmp(c->args[0], "--json") == 0;
-    if (c->args_n && !is_json && !call_has(c, "--verbose"))
-        call_fail(c, "Usage: cluster status [--json|--verbose]");
-    else
-        status_put(c, is_json ? FORMAT_JSON : FORMAT_TEXT);
+    status_put(c, call_has(c, "--json") ? FORMAT_JSON : FORMAT_TEXT);
 }
 
 static void metrics(struct call *c)
@@ -159,11 +155,9 @@ static void recover(struct call *c)
     for (uint32_t i = 0; i < s.partitions_n; i++)
         empty += s.partitions[i].state == REPLICATION_LOST && !s.partitions[i].has_copy;
     const uint32_t lost = replication_count(&s, REPLICATION_LOST);
-    if (c->args_n && strcmp(c->args[0], "--accept-loss") != 0) {
-        call_fail(c, "Usage: cluster recover [--accept-loss]");
-    } else if (!lost) {
+    if (!lost) {
         call_fail(c, "No partition is lost. A node that is down counts as lost only after cluster forget.");
-    } else if (!c->args_n) {
+    } else if (!call_has(c, "--accept-loss")) {
         c->status = 1;
         text_printf(
             &c->out,
@@ -245,26 +239,19 @@ bool cluster_number_read(const char *text, unsigned long most, uint32_t *out)
     return text[0] >= '0' && text[0] <= '9' && *end == 0 && v >= 1 && v <= most;
 }
 
+bool cluster_option_read(const struct call *c, const char *option, unsigned long most, uint32_t *out)
+{
+    return !call_has(c, option) || cluster_number_read(call_option(c, option), most, out);
+}
+
 static bool drain_args_read(const struct call *c, struct drain_args *a)
 {
-    *a = (struct drain_args){.rate = c->env->conf.drain_rate};
-    for (uint32_t i = 0; i < c->args_n; i++) {
-        const char *word = c->args[i], *value = i + 1 < c->args_n ? c->args[i + 1] : "";
-        if (strcmp(word, "--stop") == 0) {
-            a->is_stop = true;
-            continue;
-        }
-        if (strcmp(word, "--copies") == 0) {
-            a->gives_copies = true;
-            continue;
-        }
-        bool ok = (strcmp(word, "--rate") == 0 && cluster_number_read(value, DRAIN_RATE_MAX, &a->rate)) ||
-                  (strcmp(word, "--wait") == 0 && cluster_number_read(value, WAIT_S_MAX, &a->wait_s));
-        if (!ok)
-            return false;
-        i++;
-    }
-    return !a->is_stop || c->args_n == 1;
+    *a = (struct drain_args){.rate = c->env->conf.drain_rate,
+                             .is_stop = call_has(c, "--stop"),
+                             .gives_copies = call_has(c, "--copies")};
+    return cluster_option_read(c, "--rate", DRAIN_RATE_MAX, &a->rate) &&
+           cluster_option_read(c, "--wait", WAIT_S_MAX, &a->wait_s) &&
+           (!a->is_stop || c->parsed.options_n == 1);
 }
 
 static void drain_begun_put(struct call *c, const struct api_call *result)
@@ -292,7 +279,7 @@ static void drain(struct call *c)
     struct drain_args a;
     c->waiting.has_begun_drain = node_drain_state(c->env) == NODE_SERVING;
     if (!drain_args_read(c, &a))
-        call_fail(c, "Usage: cluster drain [--rate CLIENTS_PER_SECOND] [--wait SECONDS] [--copies] | --stop");
+        call_misused(c);
     else if (a.is_stop)
         API_REQUEST(c, API_DELETE, path, .params = {self}, .is_local = true);
     else
@@ -303,35 +290,48 @@ static void drain(struct call *c)
 
 const struct command commands_cluster[] = {
     {"cluster", "status", "[--json|--verbose]", "Show all nodes, and the links of this one to them", 0, 1,
-     COMMAND_LOOKS, status},
+     COMMAND_LOOKS, .run = status, .local = COMMAND_LOCAL_NODES},
     {"cluster", "metrics", "", "Show what was counted between this node and the others", 0, 0, COMMAND_ROWS,
-     metrics},
+     .run = metrics},
     {"cluster", "pending", "",
      "List the nodes that may lack this node's changes of users, ACL entries, bans and rules", 0, 0,
-     COMMAND_LOOKS, pending},
+     COMMAND_LOOKS, .run = pending},
     {"cluster", "local-sessions", "", "Count this node's persistent sessions that are not replicated yet", 0,
-     0, COMMAND_ROWS, command_local_sessions},
-    {"cluster", "init", "[--address IP] [--name NAME]",
+     0, COMMAND_ROWS, .run = command_local_sessions},
+    {"cluster", "init", "[--address IP] [--name NAME] [--ttl DURATION] [--share|--no-share]",
      "Make this node the first of a cluster, and print a command with which others join", 0, 4,
-     COMMAND_CHANGES, command_init},
+     COMMAND_CHANGES, .run = command_init,
+     .does = "restart this node as the first of a cluster, unless it is in one, and print a join token",
+     .local = COMMAND_LOCAL_INIT,
+     .misuse = "Usage: covey cluster init [--address IP[:PORT]] [--name NAME] [--ttl DURATION] "
+               "[--share|--no-share]"},
     {"cluster", "token", "[<ttl>] [--json]",
      "Print a command with which new nodes join; it expires after 1h, or after <ttl>", 0, 2, COMMAND_CHANGES,
-     command_token},
+     .run = command_token, .does = "make a join token", .misuse = JOIN_TTL_TEXT},
     {"cluster", "join", "<ip:port> [--dry-run]",
      "Join the cluster of another node; --dry-run only names what would be given up", 1, 6, COMMAND_CHANGES,
-     command_join},
+     .run = command_join, .does = "join the other node's cluster", .local = COMMAND_LOCAL_JOIN,
+     .unlisted = "[<rest of a token>...] [--address IP] [--name NAME] [" JOIN_MERGE_WORD "]"},
     {"cluster", "hold", "<seconds>|--stop [--all-nodes]",
      "Disconnect all clients and take no messages, as cluster join does while it moves sessions", 1, 2,
-     COMMAND_CHANGES | COMMAND_NODES | COMMAND_NEEDS_ALL, command_hold},
+     COMMAND_CHANGES | COMMAND_NODES | COMMAND_NEEDS_ALL, .run = command_hold,
+     .does = "disconnect all clients, and take no messages for {0} s|take clients and messages again"},
     {"cluster", "leave", "", "Take this node out of the cluster until it is started again", 0, 0,
-     COMMAND_CHANGES, leave},
+     COMMAND_CHANGES, .run = leave, .does = "take this node out of the cluster"},
     {"cluster", "forget", "<name|id>", "Take out a dead node that will not come back", 1, 1, COMMAND_CHANGES,
-     forget},
-    {"cluster", "force-leave", "<name|id>", "Same as cluster forget", 1, 1, COMMAND_CHANGES, forget},
+     .run = forget, .does = "remove/Removed the node {0} from the cluster",
+     COMMAND_ASKS("Nodes of this name", "/nodes", "node", .is_whole = true)},
+    {"cluster", "force-leave", "<name|id>", "Same as cluster forget", 1, 1, COMMAND_CHANGES, .run = forget,
+     .does = "remove/Removed the node {0} from the cluster",
+     COMMAND_ASKS("Nodes of this name", "/nodes", "node", .is_whole = true)},
     {"cluster", "recover", "[--accept-loss]", "Recover sessions that have lost their quorum permanently", 0,
-     1, COMMAND_CHANGES, recover},
+     1, COMMAND_CHANGES, .run = recover,
+     .does =
+         "recover the lost partitions, without what no replica has{--accept-loss}|count the lost partitions"},
     {"cluster", "drain", "[--rate N] [--wait SECONDS] [--copies] [--stop]",
      "Move all clients to the other nodes, before maintenance; with --copies, its replicas too", 0, 5,
-     COMMAND_CHANGES, drain},
+     COMMAND_CHANGES, .run = drain, .does = "stop/Stopped the drain of this node{--stop}|drain this node",
+     .local = COMMAND_LOCAL_DRAIN,
+     .misuse = "Usage: cluster drain [--rate CLIENTS_PER_SECOND] [--wait SECONDS] [--copies] | --stop"},
     {0},
 };

@@ -32,25 +32,11 @@ static void enrollment_free(void *state)
     free(e);
 }
 
-static bool options_read(struct call *c, uint32_t from, struct enroll_options *out)
+static struct enroll_options enroll_options_of(const struct call *c)
 {
-    *out = (struct enroll_options){0};
-    for (uint32_t i = from; i < c->args_n; i++) {
-        const bool has_value = i + 1 < c->args_n;
-        if (has_value && strcmp(c->args[i], "--name") == 0)
-            out->name = c->args[++i];
-        else if (has_value && strcmp(c->args[i], "--address") == 0)
-            out->address = c->args[++i];
-        else if (from && strcmp(c->args[i], "--merge") == 0)
-            out->merges = true;
-        else
-            c->status = 1;
-    }
-    if (c->status)
-        call_fail(c, from ? "Usage: covey cluster join TOKEN [--address IP[:PORT]] [--name NAME] [--merge]"
-                          : "Usage: covey cluster init [--address IP[:PORT]] [--name NAME] [--ttl DURATION] "
-                            "[--share|--no-share]");
-    return !c->status;
+    return (struct enroll_options){.name = call_option(c, "--name"),
+                                   .address = call_option(c, "--address"),
+                                   .merges = call_has(c, JOIN_MERGE_WORD)};
 }
 
 /* Whether the node knows other members, or has replicas. `self` gets its address; port 0: it has none. */
@@ -116,12 +102,10 @@ static void cluster_found(struct call *c, const struct enroll_plan *plan)
 
 void command_init(struct call *c)
 {
-    struct enroll_options options;
+    const struct enroll_options options = enroll_options_of(c);
     struct enroll_plan plan;
     struct net_addr self;
-    if (!options_read(c, 0, &options))
-        return;
-    if (c->env->conf.cluster && !c->args_n)
+    if (c->env->conf.cluster && !options.name && !options.address)
         text_add(&c->out, "This node is a member of a cluster already.\n");
     else if (has_cluster(c, &self))
         call_fail(c, "This node is a member of a cluster, and keeps its name and address. For a new token, "
@@ -142,9 +126,8 @@ static void token_put(struct call *c, const json_t *answer)
 
 void command_token(struct call *c)
 {
-    const uint32_t words_n = c->args_n - (c->args_n && strcmp(c->args[c->args_n - 1], "--json") == 0);
     uint64_t ttl_ms = 0;
-    if (words_n > 1 || (words_n && !join_ttl_read(c->args[0], &ttl_ms))) {
+    if (c->args_n && !join_ttl_read(c->args[0], &ttl_ms)) {
         call_fail(c, JOIN_TTL_TEXT);
         return;
     }
@@ -311,13 +294,13 @@ void command_join_by_token(struct call *c)
 {
     struct enrollment *e = c->state = mem_zalloc(sizeof *e);
     c->state_free = enrollment_free;
-    struct enroll_options options;
+    const struct enroll_options options = enroll_options_of(c);
     struct net_addr self;
     const enum err parsed = join_token_parse(&e->token, bytes_str(c->args[0]));
     const bool is_member = has_cluster(c, &self);
-    if (!options_read(c, 1, &options))
-        return;
-    if (parsed != OK) {
+    if (c->args_n > 1 || call_is_dry_run(c)) {
+        call_fail(c, JOIN_TOKEN_USAGE);
+    } else if (parsed != OK) {
         call_fail(c, join_token_why(parsed));
     } else if (c->env->conf.cluster && is_own_token(c, &e->token)) {
         if (net_addr_eq(&self, &e->token.addr))

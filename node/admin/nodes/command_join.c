@@ -25,9 +25,9 @@ void command_hold(struct call *c)
 {
     struct mesh_info info;
     uint32_t seconds = 0;
-    if ((strcmp(c->args[0], "--stop") != 0 && !cluster_number_read(c->args[0], HOLD_S_MAX, &seconds)) ||
-        (c->args_n > 1 && strcmp(c->args[1], "--all-nodes") != 0)) {
-        call_fail(c, "Usage: cluster hold <seconds>|--stop [--all-nodes]");
+    if (c->args_n + call_has(c, "--stop") != 1 ||
+        (c->args_n && !cluster_number_read(c->args[0], HOLD_S_MAX, &seconds))) {
+        call_misused(c);
         return;
     }
     uint32_t ms = seconds * 1000;
@@ -192,12 +192,12 @@ void command_join(struct call *c)
     } else if (!net_addr_parse(&c->waiting.addr, c->args[0], 0) || net_addr_is_any(&c->waiting.addr)) {
         call_fail(c, "The address must be IP:PORT such as 10.0.0.1:7946; names go into "
                      "cluster.static.seeds of the configuration.");
-    } else if (call_has(c, "--dry-run")) {
+    } else if (call_is_dry_run(c)) {
         join_preview(c);
     } else if (call_has(c, JOIN_MERGE_WORD)) {
         merge(c);
-    } else if (c->args_n > 1) {
-        call_fail(c, "Usage: cluster join <ip:port> [--dry-run]");
+    } else if (c->args_n > 1 || c->parsed.options_n) {
+        call_misused(c);
     } else if (cluster_ask(c, join_call, &c->waiting.addr)) {
         text_add(&c->out,
                  "Of two clusters that have never been one, the users, API keys and bans of the smaller "

@@ -6,14 +6,12 @@
 
 /* The commands of `covey ctl cluster` that act on any node, through the API. */
 
-/* Reads "--rate N" and the one other option that may follow the first `from` arguments. NULL: misused. */
-static json_t *rate_body_new(const struct call *c, uint32_t from, uint32_t rate_max, const char *option)
+/* Returns a body with the value of --rate. NULL: that is no rate, or --stop was given. */
+static json_t *rate_body_new(const struct call *c, uint32_t rate_max)
 {
     uint32_t rate = 0;
-    for (uint32_t i = from; i < c->args_n; i++)
-        if (strcmp(c->args[i], option) != 0 && (strcmp(c->args[i], "--rate") != 0 || ++i == c->args_n ||
-                                                !cluster_number_read(c->args[i], rate_max, &rate)))
-            return NULL;
+    if (call_has(c, "--stop") || !cluster_option_read(c, "--rate", rate_max, &rate))
+        return NULL;
     return json_pack("{so*}", "rate", rate ? json_integer(rate) : NULL);
 }
 
@@ -29,15 +27,14 @@ static void drain_put(struct call *c, const json_t *answer)
 
 static void drain_node(struct call *c)
 {
-    json_t *body = rate_body_new(c, 1, DRAIN_RATE_MAX, "--copies");
+    json_t *body = rate_body_new(c, DRAIN_RATE_MAX);
     if (body) {
         json_put(body, "copies", json_boolean(call_has(c, "--copies")));
         api_request_named(c, API_POST, "/nodes/{}/drain", body, drain_put);
-    } else if (c->args_n == 2 && call_has(c, "--stop")) {
+    } else if (c->parsed.options_n == 1 && call_has(c, "--stop")) {
         api_request_named(c, API_DELETE, "/nodes/{}/drain", NULL, NULL);
     } else {
-        call_fail(c,
-                  "Usage: cluster drain-node <name> [--rate CLIENTS_PER_SECOND] [--copies] | <name> --stop");
+        call_misused(c);
     }
 }
 
@@ -47,7 +44,7 @@ static void plan_put(struct call *c, const json_t *plan)
     const long long moved = json_int(plan, "disconnect", 0);
     if (!moved)
         text_add(&c->out, "The connections are even.\n");
-    else if (call_has(c, "--dry-run"))
+    else if (call_is_dry_run(c))
         text_printf(&c->out, "This would disconnect %lld clients.\n", moved);
     else
         text_printf(&c->out, "Disconnecting %lld clients, at most %lld a second on each node.\n", moved,
@@ -63,15 +60,15 @@ static void plan_put(struct call *c, const json_t *plan)
 
 static void rebalance(struct call *c)
 {
-    json_t *body = rate_body_new(c, 0, REBALANCE_RATE_MAX, "--dry-run");
-    if (body && call_has(c, "--dry-run"))
+    json_t *body = rate_body_new(c, REBALANCE_RATE_MAX);
+    if (body && call_is_dry_run(c))
         api_request_named(c, API_GET, "/rebalance", NULL, plan_put);
     else if (body)
         api_request_named(c, API_POST, "/rebalance", json_incref(body), plan_put);
-    else if (c->args_n == 1 && call_has(c, "--stop"))
+    else if (c->parsed.options_n == 1 && !call_is_dry_run(c) && call_has(c, "--stop"))
         api_request_named(c, API_DELETE, "/rebalance", NULL, NULL);
     else
-        call_fail(c, "Usage: cluster rebalance [--rate CLIENTS_PER_SECOND] [--dry-run] | --stop");
+        call_misused(c);
     json_decref(body);
 }
 
@@ -82,11 +79,14 @@ static void zones_list(struct call *c)
 
 const struct command commands_node_control[] = {
     {"cluster", "drain-node", "<name> [--rate N] [--copies] [--stop]",
-     "Drain any node, as cluster drain does this one", 1, 4, COMMAND_CHANGES, drain_node},
+     "Drain any node, as cluster drain does this one", 1, 4, COMMAND_CHANGES, .run = drain_node,
+     .does = "stop/Stopped the drain of {0}{--stop}|drain the node {0}",
+     .misuse = "Usage: cluster drain-node <name> [--rate CLIENTS_PER_SECOND] [--copies] | <name> --stop"},
     {"cluster", "rebalance", "[--rate N] [--dry-run] [--stop]",
      "Disconnect the clients that nodes have above their share; --dry-run only counts them", 0, 3,
-     COMMAND_CHANGES, rebalance},
+     COMMAND_CHANGES, .run = rebalance, .does = "stop/Stopped rebalancing{--stop}|rebalance the connections",
+     .misuse = "Usage: cluster rebalance [--rate CLIENTS_PER_SECOND] [--dry-run] | --stop"},
     {"cluster", "zones", "", "List the zones, and the partitions that depend on each", 0, 0, COMMAND_LOOKS,
-     zones_list},
+     .run = zones_list},
     {0},
 };

@@ -173,8 +173,9 @@ static void setting_share(struct call *c)
 const struct command commands_share[] = {
     {"cluster", "local-settings", "",
      "List this node's bridges and public listeners that are no cluster settings", 0, 0, COMMAND_ROWS,
-     local_settings_list},
+     .run = local_settings_list},
     {"cluster", "share", "<key>", "Make a listener or bridge of this node's configuration a cluster setting",
-     1, 1, COMMAND_CHANGES | COMMAND_REPLICATES, setting_share},
+     1, 1, COMMAND_CHANGES | COMMAND_REPLICATES, .run = setting_share,
+     .does = "make/Made {0} a cluster setting"},
     {0},
 };

@@ -35,17 +35,17 @@ static void config_get(struct call *c)
     for (const struct admin_setting *m = conf->settings; m < conf->settings + conf->settings_n; m++) {
         if (strncmp(m->key, c->args[0], n) != 0 || (m->key[n] && m->key[n] != '.'))
             continue;
-        if (c->args_n > 1)
+        if (call_has(c, "--json"))
             call_row_put(c, json_pack("{ss so so}", "key", m->key, "value", json_of_str(m->value), "from",
                                       json_of_str(m->from)));
         else
             setting_line_put(c, m);
     }
     const json_t *state = setting_state(c->env->stored_settings, c->args[0]);
-    json_t *section = c->args_n == 1 && !c->out.n ? setting_section_masked(state) : NULL;
+    json_t *section = !call_has(c, "--json") && !c->out.n ? setting_section_masked(state) : NULL;
     if (section)
         json_line_put(&c->out, section);
-    else if (c->args_n == 1 && !c->out.n)
+    else if (!call_has(c, "--json") && !c->out.n)
         call_fail(c, "There is no such key or section; \"covey config keys\" lists the keys.");
 }
 
@@ -99,19 +99,19 @@ void setting_dry_run_put(struct call *c, const struct api_call *result)
     }
 }
 
-/* `tail` follows the key in the route's path. Takes the body. The command line has removed a --yes. */
+/* `tail` follows the key in the route's path. Takes the body. */
 static void change_request(struct call *c, enum api_method method, const char *tail, json_t *body)
 {
     char path[48];
-    const bool has_option = c->args_n > c->command->args_min;
-    snprintf(path, sizeof path, "/cluster_settings/%s%s", has_option ? "{key}" : "{}", tail);
-    if (!has_option) {
+    const bool is_dry_run = call_is_dry_run(c);
+    snprintf(path, sizeof path, "/cluster_settings/%s%s", is_dry_run ? "{key}" : "{}", tail);
+    if (!is_dry_run) {
         api_request_named(c, method, path, body, setting_outcome_put);
-    } else if (call_is_dry_run(c) && utf8_is_valid(bytes_str(c->args[0]))) {
+    } else if (utf8_is_valid(bytes_str(c->args[0]))) {
         API_REQUEST(c, method, path, .params = {c->args[0]}, .query = json_pack("{sb}", "dry_run", true),
                     .body = body, .put = setting_dry_run_put);
     } else {
-        call_failf(c, "Usage: config %s %s", c->command->verb, c->command->args);
+        call_misused(c);
         json_decref(body);
     }
 }
@@ -166,17 +166,20 @@ static void config_diff_show(struct call *c)
 
 const struct command commands_settings[] = {
     {"config", "list", "", "List the cluster settings, and their status on each node", 0, 0, COMMAND_LOOKS,
-     config_list},
+     .run = config_list},
     {"config", "get", "<key>", "Show the value of a key or section, and where it comes from", 1, 1,
-     COMMAND_ROWS, config_get},
+     COMMAND_ROWS, .run = config_get},
     {"config", "set", "<key> <value> [--dry-run] [--yes]",
      "Set a key for all nodes; or, as JSON, a listener, bridge, shared group or login method", 2, 3,
-     COMMAND_CHANGES | COMMAND_SECRET | COMMAND_REPLICATES | COMMAND_COSTS, config_set},
+     COMMAND_CHANGES | COMMAND_SECRET | COMMAND_REPLICATES | COMMAND_COSTS, .run = config_set,
+     .does = "set/Set {0} for all nodes", .warning = SETTING_WARNING},
     {"config", "unset", "<key> [--dry-run] [--yes]", "Remove a cluster setting", 1, 2,
-     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, config_unset},
+     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, .run = config_unset,
+     .does = "remove/Removed the cluster setting {0}"},
     {"config", "undo", "<key> [--dry-run] [--yes]", "Undo the last change of a cluster setting", 1, 2,
-     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, config_undo},
+     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, .run = config_undo,
+     .does = "undo/Undid the last change of {0}"},
     {"config", "diff", "", "Show the keys and files in which the nodes differ; status 1 if there are any", 0,
-     0, COMMAND_LOOKS, config_diff_show},
+     0, COMMAND_LOOKS, .run = config_diff_show},
     {0},
 };

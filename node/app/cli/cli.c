@@ -63,6 +63,11 @@ static const struct argp_option options_expiry[] = {
     {"pause-expiry", OPTION_PAUSE_EXPIRY, NULL, 0, "Sessions and messages do not age since the backup", 0},
     {0},
 };
+static const struct argp_option options_dry_run[] = {
+    {"config", 'c', "FILE", 0, "Configuration file (else $COVEY_CONFIG, else /etc/covey/covey.yaml)", 0},
+    {"dry-run", OPTION_DRY_RUN, NULL, 0, "Say what would be done, and change nothing", 0},
+    {0},
+};
 static const struct argp_option options_salvage[] = {
     {"config", 'c', "FILE", 0, "Configuration file (else $COVEY_CONFIG, else /etc/covey/covey.yaml)", 0},
     {"dry-run", OPTION_DRY_RUN, NULL, 0, "Say what would be lost, and change nothing", 0},
@@ -178,6 +183,7 @@ static int command_run(struct parse *p, int argc, char **argv)
         .options = c->flags & CLI_WAIT      ? options_wait
                    : c->flags & CLI_EXPIRY  ? options_expiry
                    : c->flags & CLI_SALVAGE ? options_salvage
+                   : c->flags & CLI_DRY_RUN ? options_dry_run
                                             : options_plain,
         .parser = on_command,
         .args_doc = c->args,

@@ -2,16 +2,11 @@
 #include "node/app/cli/cli_admins.h"
 
 #include "node/admin/accounts/account_new.h"
+#include "node/app/cli/ctl_line.h"
 #include "node/app/cli/prompt.h"
 
 #include <sodium.h>
 #include <string.h>
-
-bool cli_admins_concerns(const char *const *words, size_t n)
-{
-    return n >= 3 && (strcmp(words[0], "admins") == 0 || strcmp(words[0], "devices") == 0) &&
-           (strcmp(words[1], "add") == 0 || strcmp(words[1], "passwd") == 0);
-}
 
 /* Devices have the passwords that they have; people choose theirs. */
 static const char *hash_make(struct cli_admins *a, const char *password, size_t n)
@@ -49,22 +44,23 @@ static const char *password_taken(struct cli_admins *a, const char *word)
     return fault;
 }
 
-const char *cli_admins_read(struct cli_admins *a, const struct config *conf, const char *const *words,
-                            size_t n)
+const char *cli_admins_read(struct cli_admins *a, const struct config *conf, struct ctl_line *line)
 {
-    bool is_device = words[0][0] == 'd';
-    a->memory = is_device ? conf->auth.argon2_memory : 0;
+    struct arguments *args = &line->args;
+    const char *typed = args->values_n > 1 ? args->values[1] : "-";
+    char unused[ACCOUNT_PASSWORD_MIN * 4 + 1] = "";
+    a->memory = line->command->flags & COMMAND_DEVICE_PASSWORD ? conf->auth.argon2_memory : 0;
     a->passes = conf->auth.argon2_passes;
-    bool is_asked = n < 4 || strcmp(words[3], "-") == 0;
-    a->n = 4;
-    if (n > CLI_ADMINS_WORDS_MAX || (words[1][0] == 'p' && n > 4))
-        return "too many words";
     if (sodium_init() < 0)
         return "no random numbers from the system";
-    for (size_t i = 0; i < n; i++)
-        a->words[i] = *words[i] || i < 3 ? words[i] : "-"; /* an empty description */
-    if (n > a->n)
-        a->n = n;
-    a->words[3] = a->hash;
-    return is_asked ? password_asked(a) : password_taken(a, words[3]);
+    args->values[1] = a->hash;
+    args->values_n += args->values_n == 1;
+    for (size_t i = 2; i < args->values_n; i++)
+        args->values[i] = *args->values[i] ? args->values[i] : "-"; /* an empty description */
+    if (strcmp(typed, "-") != 0)
+        return password_taken(a, typed);
+    if (!args->is_dry_run)
+        return password_asked(a);
+    randombytes_buf(unused, sizeof unused - 1); /* a dry run asks for no password */
+    return hash_make(a, unused, sizeof unused - 1);
 }

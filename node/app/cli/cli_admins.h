@@ -8,19 +8,14 @@
 
 #include "node/app/cli/cli.h"
 
-enum { CLI_ADMINS_WORDS_MAX = 6 };
+struct ctl_line;
 
 struct cli_admins {
-    const char *words[CLI_ADMINS_WORDS_MAX]; /* what is sent */
-    size_t n;
     char hash[128];
     uint64_t memory, passes; /* that the hash takes; 0: as for people */
 };
 
-/* Is it one of them? */
-bool cli_admins_concerns(const char *const *words, size_t n);
-/* NULL: *a is to be sent; else what is wrong. words: of main(), for they may be wiped. */
-const char *cli_admins_read(struct cli_admins *a, const struct config *conf, const char *const *words,
-                            size_t n);
+/* Replaces the line's second value, which is wiped, with a->hash. Returns what is wrong, or NULL. */
+const char *cli_admins_read(struct cli_admins *a, const struct config *conf, struct ctl_line *line);
 
 #endif

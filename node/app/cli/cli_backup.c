@@ -4,6 +4,7 @@
  * it is whole. */
 #include "node/app/cli/cli_command.h"
 
+#include "node/admin/command/arguments.h"
 #include "node/app/cli/ctl.h"
 #include "node/app/cli/ctl_rows.h"
 #include "node/app/cli/progress.h"
@@ -232,22 +233,13 @@ static int backup_run(struct run *r, const struct config *conf)
     return !is_whole;
 }
 
-int cli_backup(const struct config *conf, const char *const *args, size_t n)
+int cli_backup(const struct config *conf, const struct arguments *args)
 {
-    struct run r = {0};
-    size_t files_n = 0;
-    for (size_t i = 0; i < n; i++) {
-        if (strcmp(args[i], BACKUP_SKIP_WORD) == 0)
-            r.skips_down_nodes = true;
-        else if (strcmp(args[i], BACKUP_NO_HISTORY_WORD) == 0)
-            r.skips_history = true;
-        else
-            *(files_n++ ? &r.passphrase_file : &r.path) = args[i];
-    }
-    if (r.path && files_n <= 2)
-        return backup_run(&r, conf);
-    fputs("Usage: covey ctl backup <file> [<passphrase file>] " BACKUP_OPTIONS "\n", stderr);
-    return 1;
+    struct run r = {.path = args->values[0],
+                    .passphrase_file = args->values_n > 1 ? args->values[1] : NULL,
+                    .skips_down_nodes = arguments_option(args, BACKUP_SKIP_WORD) != NULL,
+                    .skips_history = arguments_option(args, BACKUP_NO_HISTORY_WORD) != NULL};
+    return backup_run(&r, conf);
 }
 
 int cli_backup_sessions(const struct config *conf, const char *path)

@@ -10,7 +10,7 @@ static const char warning[] =
     "Warning: in a cluster, these bridges get a new client id, and miss what the other broker has queued.\n"
     "To prevent that, add this key to each of them first:\n";
 
-bool cli_bridge_ids_confirm(const struct config *conf)
+bool cli_bridge_ids_confirm(const struct config *conf, bool is_confirmed)
 {
     struct ctl_rows answer;
     ctl_rows_ask(&answer, conf, json_pack("[sss]", "api", "/bridges", "limit=1000"));
@@ -23,7 +23,7 @@ bool cli_bridge_ids_confirm(const struct config *conf)
             fprintf(stderr, "%s  bridges.%s: clientid: %s\n", n++ ? "" : warning, json_str(row, "name"), id);
     }
     ctl_rows_fini(&answer);
-    if (!n || !cli_is_at_terminal())
+    if (!n || is_confirmed || !cli_is_at_terminal())
         return true;
     fputs("Go on without it? [y/N] ", stderr);
     return cli_answer_is_yes();

@@ -8,6 +8,6 @@
 #include "node/app/config/config.h"
 
 /* Names such bridges of a single node on stderr. Returns false if a person at a terminal chooses to stop. */
-bool cli_bridge_ids_confirm(const struct config *conf);
+bool cli_bridge_ids_confirm(const struct config *conf, bool is_confirmed);
 
 #endif

@@ -9,6 +9,7 @@
 #include "node/admin/nodes/command_cluster.h"
 #include "node/app/cli/cli_bridge_ids.h"
 #include "node/app/cli/cli_share.h"
+#include "node/app/cli/ctl_line.h"
 #include "node/app/cli/ctl_rows.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -73,12 +74,24 @@ static size_t members_ask(const struct config *conf)
     return n;
 }
 
-/* A node that restarts closes the connection without a word. */
-static bool enroll(const struct config *conf, const char *const *words, size_t n)
+/* Sends `cluster join` with the token, or `cluster init` without one. A node that restarts closes the
+ * connection without a word. */
+static bool enroll(const struct config *conf, const char *token, const struct arguments *args)
 {
+    static const char *const passed_on[] = {"--name", "--address"};
+    const char *words[WORDS_MAX] = {"cluster", token ? "join" : "init", token};
+    size_t n = token ? 3 : 2;
     char *text;
     int status = 0;
-    if (!members_ask(conf) && !cli_bridge_ids_confirm(conf))
+    for (size_t i = 0; i < array_len(passed_on); i++) {
+        if (arguments_option(args, passed_on[i])) {
+            words[n++] = passed_on[i];
+            words[n++] = arguments_option(args, passed_on[i]);
+        }
+    }
+    if (arguments_option(args, JOIN_MERGE_WORD))
+        words[n++] = JOIN_MERGE_WORD;
+    if (!members_ask(conf) && !cli_bridge_ids_confirm(conf, args->is_confirmed))
         return false;
     const enum err e = cli_ctl_text(conf, words, n, &text, &status);
     const bool restarts = (e == OK || e == ERR_IO) && !status && !*text;
@@ -113,25 +126,19 @@ static int token_print(const struct config *conf, const char *ttl)
     return 0;
 }
 
-static int init_run(const struct config *conf, const char *const *args, size_t n)
+int cli_cluster_init(const struct config *conf, const struct arguments *args)
 {
-    const char *words[WORDS_MAX] = {"cluster", "init"}, *ttl = NULL;
-    size_t words_n = 2;
+    const char *ttl = arguments_option(args, "--ttl");
     uint64_t ttl_ms;
-    enum share_choice share = SHARE_OFFERED;
-    for (size_t i = 0; i < n && words_n < WORDS_MAX; i++) {
-        if (i + 1 < n && strcmp(args[i], "--ttl") == 0)
-            ttl = args[++i];
-        else if (strcmp(args[i], "--share") == 0 || strcmp(args[i], "--no-share") == 0)
-            share = strcmp(args[i], "--share") == 0 ? SHARE_YES : SHARE_NO;
-        else
-            words[words_n++] = args[i];
-    }
+    const enum share_choice share = arguments_option(args, "--no-share") ? SHARE_NO
+                                    : arguments_option(args, "--share")  ? SHARE_YES
+                                    : args->is_confirmed                 ? SHARE_NO
+                                                                         : SHARE_OFFERED;
     if (ttl && !join_ttl_read(ttl, &ttl_ms)) {
         fputs(JOIN_TTL_TEXT "\n", stderr);
         return 1;
     }
-    if (!enroll(conf, words, words_n))
+    if (!enroll(conf, NULL, args))
         return 1;
     const bool is_shared =
         cli_share_run(conf, share == SHARE_OFFERED && members_ask(conf) != 1 ? SHARE_NO : share);
@@ -140,35 +147,29 @@ static int init_run(const struct config *conf, const char *const *args, size_t n
 
 /* ---- join ---- */
 
-/* A part of a token that a shell has split may begin with "--", so an option also needs a word behind that.
- */
-static size_t option_words(const char *word)
+/* A part of a token that a shell has split may begin with "--", but hardly with a word after that. */
+static bool is_token_part(const char *word)
 {
-    if (strcmp(word, "--name") == 0 || strcmp(word, "--address") == 0)
-        return 2;
-    return strncmp(word, "--", 2) == 0 &&
-           strspn(word + 2, "abcdefghijklmnopqrstuvwxyz-") >= OPTION_LETTERS_MIN;
+    return strncmp(word, "--", 2) != 0 ||
+           strspn(word + 2, "abcdefghijklmnopqrstuvwxyz-") < OPTION_LETTERS_MIN;
 }
 
-/* Adds the options to `words`. All other arguments are parts of the token; "-" is standard input. */
-static enum err token_read(struct join_token *out, const char *const *args, size_t n, const char **words,
-                           size_t *words_n)
+/* The values are the parts of the token; "-" is standard input. Returns what is wrong, or NULL. */
+static const char *token_read(struct join_token *out, const struct arguments *args)
 {
     struct text pasted = {0};
-    for (size_t i = 0, left = 0; i < n; i++) {
-        left = left ? left : option_words(args[i]);
-        if (left && *words_n < WORDS_MAX)
-            words[(*words_n)++] = args[i];
-        else if (strcmp(args[i], "-") == 0)
+    bool has_only_parts = true;
+    for (size_t i = 0; i < args->values_n; i++) {
+        has_only_parts &= is_token_part(args->values[i]);
+        if (strcmp(args->values[i], "-") == 0)
             pasted.n +=
                 fread(text_room(&pasted, JOIN_TOKEN_INPUT_MAX + 1), 1, JOIN_TOKEN_INPUT_MAX + 1, stdin);
         else
-            text_add(&pasted, args[i]);
-        left -= left != 0;
+            text_add(&pasted, args->values[i]);
     }
     const enum err e = join_token_parse(out, bytes_of(pasted.p, pasted.n));
     text_fini(&pasted);
-    return e;
+    return !has_only_parts ? JOIN_TOKEN_USAGE : e != OK ? join_token_why(e) : NULL;
 }
 
 /* The join by address also works when the node's file has other seeds. */
@@ -322,19 +323,18 @@ static void settle_await(const struct config *conf, bool can_be_healthy)
     free(health);
 }
 
-static int join_run(const struct config *conf, const char *const *args, size_t n)
+int cli_cluster_join(const struct config *conf, const struct arguments *args)
 {
     char text[JOIN_TOKEN_TEXT_N], seed[NET_ADDR_TEXT_N];
-    const char *words[WORDS_MAX] = {"cluster", "join", text};
-    size_t words_n = 3;
     struct join_token token;
-    const enum err e = token_read(&token, args, n, words, &words_n);
-    if (e != OK) {
-        fprintf(stderr, "%s\n", join_token_why(e));
+    CHECK(sodium_init() >= 0);
+    const char *fault = token_read(&token, args);
+    if (fault) {
+        fprintf(stderr, "%s\n", fault);
         return 1;
     }
     join_token_text(text, &token);
-    if (!enroll(conf, words, words_n) || !link_await(conf, net_addr_text(seed, &token.addr)))
+    if (!enroll(conf, text, args) || !link_await(conf, net_addr_text(seed, &token.addr)))
         return 1;
     settle_await(conf, outcome_await(conf));
     return 0;
@@ -342,38 +342,23 @@ static int join_run(const struct config *conf, const char *const *args, size_t n
 
 /* ---- which command ---- */
 
-static bool has_token(const char *const *args, size_t n)
+bool cli_cluster_has_token(const struct ctl_line *line)
 {
+    const char *const *args = line->args.values;
+    const size_t n = line->command->local == COMMAND_LOCAL_JOIN ? line->args.values_n : 0;
     for (size_t i = 0; i < n; i++)
         if (strstr(args[i], JOIN_TOKEN_PREFIX) || strcmp(args[i], "-") == 0)
             return true;
     return n && strlen(args[0]) >= TOKEN_REST_MIN && !strpbrk(args[0], ".:");
 }
 
-bool cli_cluster_setup_run(const struct config *conf, const char *const *words, size_t n, int *status)
-{
-    if (n < 2 || strcmp(words[0], "cluster") != 0)
-        return false;
-    const bool is_init = strcmp(words[1], "init") == 0;
-    if (!is_init && (strcmp(words[1], "join") != 0 || !has_token(words + 2, n - 2)))
-        return false;
-    CHECK(sodium_init() >= 0);
-    *status = (is_init ? init_run : join_run)(conf, words + 2, n - 2);
-    return true;
-}
-
 int cli_cluster(const struct cli *cli)
 {
     const char *verb = cli->args_n ? cli->args[0] : "";
-    const bool is_init = strcmp(verb, "init") == 0;
-    if (!is_init && strcmp(verb, "join") != 0) {
+    if (strcmp(verb, "init") != 0 && strcmp(verb, "join") != 0) {
         fputs("covey cluster: init, or join TOKEN. covey ctl cluster help lists the other commands.\n",
               stderr);
         return 1;
     }
-    struct config *conf = cli_config_load(cli, CONFIG_ERRORS_IGNORED);
-    CHECK(sodium_init() >= 0);
-    const int status = conf ? (is_init ? init_run : join_run)(conf, cli->args + 1, cli->args_n - 1) : 1;
-    config_free(conf);
-    return status;
+    return cli_ctl_enter(cli, CLI_CTL_CLUSTER);
 }

@@ -105,13 +105,16 @@ const struct cli_command cli_commands[] = {
      "--search TEXT  only the rows with this text, in any letter case\n"
      "--sort FIELD   sort by a field; with --desc, the largest first\n"
      "--limit N      only the first N rows\n"
-     "--yes          as the last word of a ban, a deletion or a drain: do not ask\n"
+     "--help         after any command: show how to use it\n"
+     "--dry-run      say what the command would do, and change nothing\n"
+     "--yes          do not ask before a change\n"
+     "--             all further words are values, even if they begin with a dash\n"
      "\nExamples:\n"
      "  covey ctl help\n"
      "  covey ctl status\n"
      "  covey ctl clients list --sort recv_msg_rate --desc --limit 10\n"
      "  covey ctl clients kick sensor-17",
-     0, CLI_WORDS, cli_ctl},
+     0, CLI_WORDS | CLI_DRY_RUN, cli_ctl},
     {"cluster", NULL, "init | join TOKEN", "start a cluster with this node, or join one",
      "Both need a running node, and restart it with its data. Run them as root or as the node's user. What "
      "they choose is kept in the data directory; the configuration file and the environment win over it.\n\n"
@@ -131,7 +134,7 @@ const struct cli_command cli_commands[] = {
      "  covey cluster init\n"
      "  covey cluster init --address 10.0.0.1 --ttl 15m\n"
      "  covey cluster join - < token",
-     0, CLI_WORDS, cli_cluster},
+     0, CLI_WORDS | CLI_DRY_RUN, cli_cluster},
     {"restore", NULL, "FILE [PASSPHRASE-FILE]", "fill an empty data directory from a backup",
      "Reads a file of \"covey ctl backup\" or \"covey ctl export\"; - is standard input. The node must be "
      "stopped, and its data directory must have no store. A damaged or cut file changes nothing. For a "

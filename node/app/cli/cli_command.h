@@ -8,6 +8,9 @@
 #include "node/app/cli/cli.h"
 #include "proto/base/err.h"
 
+struct arguments;
+struct ctl_line;
+
 struct cli {
     const char *const *env;
     cli_node_fn *node_run;
@@ -31,8 +34,8 @@ struct cli_command {
 };
 
 /* CLI_WORDS: everything behind the command is its own, options too. CLI_WAIT: has --wait. CLI_EXPIRY: has
- * --pause-expiry. CLI_SALVAGE: has --dry-run and --accept-access-loss. */
-enum { CLI_WORDS = 1, CLI_WAIT = 2, CLI_EXPIRY = 4, CLI_SALVAGE = 8 };
+ * --pause-expiry. CLI_SALVAGE: has --dry-run and --accept-access-loss. CLI_DRY_RUN: has --dry-run. */
+enum { CLI_WORDS = 1, CLI_WAIT = 2, CLI_EXPIRY = 4, CLI_SALVAGE = 8, CLI_DRY_RUN = 16 };
 
 extern const struct cli_command cli_commands[];
 extern const size_t cli_commands_n;
@@ -65,19 +68,29 @@ int cli_check_config(const struct cli *cli);
 int cli_config_file_check(const struct cli *cli, const char *file);
 int cli_config(const struct cli *cli);
 /* cli_ctl.c */
+enum cli_ctl_entry {
+    CLI_CTL_SHELL,   /* covey ctl */
+    CLI_CTL_CLUSTER, /* covey cluster, which joins only by token */
+    CLI_CTL_CONSOLE, /* covey console, where the node runs every command itself */
+};
 int cli_ctl(const struct cli *cli);
+int cli_ctl_enter(const struct cli *cli, enum cli_ctl_entry entry);
+/* Parses and runs a command of at least one word. */
+int cli_ctl_run(const struct config *conf, enum cli_ctl_entry entry, const char *const *words, size_t n);
 void cli_ctl_fail(const struct config *conf, enum err e); /* says why ctl_call() has failed */
 /* As ctl_call(). *text is the caller's to free, also after an error. */
 MUST_USE enum err cli_ctl_text(const struct config *conf, const char *const *words, size_t n, char **text,
                                int *status);
 /* cli_cluster.c */
 int cli_cluster(const struct cli *cli);
-/* Runs the same for `covey ctl cluster init`, and `join` with a token. False: the words are neither. */
-bool cli_cluster_setup_run(const struct config *conf, const char *const *words, size_t n, int *status);
+int cli_cluster_init(const struct config *conf, const struct arguments *args);
+/* Returns true for `cluster join` with a token, which cli_cluster_join() runs. */
+bool cli_cluster_has_token(const struct ctl_line *line);
+int cli_cluster_join(const struct config *conf, const struct arguments *args);
 /* cli_join.c */
 int cli_join(const struct config *conf, const char *address);
-/* cli_backup.c; args: the words behind "backup" */
-int cli_backup(const struct config *conf, const char *const *args, size_t n);
+/* cli_backup.c */
+int cli_backup(const struct config *conf, const struct arguments *args);
 /* A backup of which only the sessions will be used: it reports nothing but a failure. */
 int cli_backup_sessions(const struct config *conf, const char *path);
 /* cli_restore.c */

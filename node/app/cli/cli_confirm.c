@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/cli_confirm.h"
 
-#include "node/admin/command.h"
-#include "node/admin/command/listings.h"
 #include "node/admin/settings/setting_cost.h"
 #include "node/app/cli/cli_command.h"
+#include "node/app/cli/ctl.h"
+#include "node/app/cli/ctl_answer.h"
+#include "node/app/cli/ctl_count.h"
+#include "node/app/cli/ctl_line.h"
 #include "node/app/cli/ctl_rows.h"
 #include "node/app/cli/prompt.h"
-#include "proto/base/check.h"
-#include "proto/base/mem.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,78 +20,10 @@ bool cli_is_at_terminal(void)
     return isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
 }
 
-/* A node that cannot count, such as one of an earlier release, leaves the question without a number. */
-static void count_print(const struct config *conf, const struct ctl_question *q, const char *const *words,
-                        size_t n)
-{
-    struct ctl_rows answer;
-    struct text t = {0};
-    json_t *query = json_pack("[sss]", "api", q->path, "limit=3"), *row;
-    size_t i;
-    ctl_parameter_add(query, "sort", q->field);
-    q->filter_add(query, words, n);
-    if (ctl_rows_ask(&answer, conf, query)) {
-        const json_t *page = json_array_get(answer.values, 0);
-        const int64_t rows = json_int(json_object_get(page, "meta"), "count", 0);
-        int64_t count = q->count_fields[0] ? 0 : rows;
-        for (i = 0; i < array_len(q->count_fields) && q->count_fields[i]; i++)
-            count += json_int(json_array_get(json_object_get(page, "data"), 0), q->count_fields[i], 0);
-        text_printf(&t, "%s: %lld", q->counted, (long long)count);
-        json_array_foreach (json_object_get(page, "data"), i, row) {
-            text_add(&t, i ? ", " : " (");
-            text_escaped(&t, json_bytes(row, q->field), ",()");
-        }
-        text_add(&t, !i ? "" : rows > (int64_t)i ? ", ...)" : ")");
-        json_array_foreach (answer.missing, i, row)
-            text_printf(&t, "; %s did not answer", json_string_value(row));
-        fprintf(stderr, "%.*s.\n", (int)t.n, t.p);
-    }
-    text_fini(&t);
-    ctl_rows_fini(&answer);
-}
-
 bool cli_answer_is_yes(void)
 {
     char line[16];
     return prompt_line(stdin, line, sizeof line) > 0 && (strcmp(line, "y") == 0 || strcmp(line, "yes") == 0);
-}
-
-bool cli_ask(const char *what)
-{
-    if (!cli_is_at_terminal())
-        return true;
-    fprintf(stderr, "%s Go on? [y/N] ", what);
-    if (cli_answer_is_yes())
-        return true;
-    fprintf(stderr, "Nothing was changed.\n");
-    return false;
-}
-
-/* A change that the node refuses is sent all the same, so that the refusal is printed as in a script. */
-static bool cost_confirm(const struct config *conf, const struct command *m, const char *const *words,
-                         size_t *n)
-{
-    const size_t needed = 1u + (m->verb != NULL) + m->args_min;
-    const char *option = *n > needed ? words[*n - 1] : "";
-    if (strcmp(option, "--yes") == 0) {
-        --*n;
-        return true;
-    }
-    if (*n < needed || strcmp(option, "--dry-run") == 0 || !cli_is_at_terminal() ||
-        command_asks_for_help(words, (uint32_t)*n))
-        return true;
-    const char **dry_run = mem_alloc((*n + 1) * sizeof *dry_run);
-    char *text;
-    int status = 1;
-    memcpy(dry_run, words, *n * sizeof *dry_run);
-    dry_run[*n] = "--dry-run";
-    const bool has_cost = cli_ctl_text(conf, dry_run, *n + 1, &text, &status) == OK && status == 0 &&
-                          strstr(text, "\n" SETTING_COST);
-    if (has_cost)
-        fputs(text, stderr);
-    free(text);
-    free(dry_run);
-    return !has_cost || cli_ask("This changes the setting on all nodes.");
 }
 
 static bool is_last_serving_node(const struct config *conf)
@@ -108,35 +40,97 @@ static bool is_last_serving_node(const struct config *conf)
 }
 
 /* Scripts drain the last node before it stops, so only a person is warned. */
-static bool drain_confirm(const struct config *conf, const char *const *words, size_t *n)
+static bool last_node_warn(const struct config *conf, const struct ctl_line *line)
 {
-    const bool is_sure = strcmp(words[*n - 1], "--yes") == 0;
-    *n -= is_sure;
-    if (!cli_is_at_terminal() || strcmp(words[*n - 1], "--stop") == 0 ||
-        command_asks_for_help(words, (uint32_t)*n) || !is_last_serving_node(conf))
-        return true;
-    fputs("Warning: no other node takes clients. No device can connect while this node is drained.\n",
-          stderr);
-    return is_sure || cli_ask("This drains the last serving node.");
+    const bool is_last = line->command->local == COMMAND_LOCAL_DRAIN &&
+                         !arguments_option(&line->args, "--stop") && is_last_serving_node(conf);
+    if (is_last)
+        fputs("Warning: no other node takes clients. No device can connect while this node is drained.\n",
+              stderr);
+    return is_last;
 }
 
-bool cli_confirm(const struct config *conf, const char *const *words, size_t *n)
+/* A node of an earlier release could take --dry-run for a value, and make the change. So the option goes only
+ * to a node whose help shows it for this command. No node has a dry run of --stop, or of a join by token. */
+static bool node_has_dry_run(const struct config *conf, const struct ctl_line *line)
 {
-    const struct ctl_question *q = ctl_question_find(words, *n);
-    const struct command *m = command_find(words, (uint32_t)*n);
-    if (m && m->flags & COMMAND_COSTS)
-        return cost_confirm(conf, m, words, n);
-    if (*n > 1 && strcmp(words[0], "cluster") == 0 && strcmp(words[1], "drain") == 0)
-        return drain_confirm(conf, words, n);
-    if (!q)
-        return true;
-    if (*n > q->words_min && strcmp(words[*n - 1], "--yes") == 0 && strcmp(words[*n - 2], "--reason") != 0) {
-        --*n;
-        return true;
+    const struct command *m = line->command;
+    char name[COMMAND_NAME_MAX], *text;
+    int status = 1;
+    bool has = false;
+    if (!strstr(m->args, "[--dry-run]") || arguments_option(&line->args, "--stop") ||
+        cli_cluster_has_token(line))
+        return false;
+    const size_t n = strlen(command_name(name, m));
+    if (cli_ctl_text(conf, (const char *const[]){"help", m->group}, 2, &text, &status) == OK && !status)
+        for (char *rest = text, *row; !has && (row = strsep(&rest, "\n"));)
+            has = strncmp(row, name, n) == 0 && row[n] == ' ' && strstr(row, "[--dry-run]");
+    free(text);
+    return has;
+}
+
+static void intent_print(FILE *out, const char *before, const struct ctl_line *line, const char *after)
+{
+    char name[COMMAND_NAME_MAX];
+    struct text t = {0};
+    if (!ctl_line_describe(&t, line, CTL_TO_DO))
+        text_printf(&t, "run %s", command_name(name, line->command));
+    fprintf(out, "%s %.*s.%s", before, (int)t.n, t.p, after);
+    text_fini(&t);
+}
+
+int cli_dry_run(const struct config *conf, const struct ctl_line *line)
+{
+    int status;
+    if (node_has_dry_run(conf, line))
+        return ctl_answer_print(conf, line);
+    const enum err e =
+        ctl_call(conf->node.ctl_socket, (const char *const[]){"ping"}, 1, CTL_SILENCE_MAX_MS, NULL, &status);
+    if (e) {
+        cli_ctl_fail(conf, e);
+        return 1;
     }
-    if (!cli_is_at_terminal() || (q->words_max && *n > q->words_max) ||
-        command_is_misused(words, (uint32_t)*n))
+    last_node_warn(conf, line);
+    intent_print(stdout, "Would", line, "\n");
+    ctl_count_print(stdout, conf, line);
+    puts("Nothing was changed. The node has not checked the values.");
+    return 0;
+}
+
+/* Prints the node's dry run if it names a cost, and returns whether it does. That of a join has only costs.
+ */
+static bool preview_print(const struct config *conf, const struct ctl_line *line)
+{
+    char *text = NULL;
+    int status = 1;
+    const bool has_cost =
+        node_has_dry_run(conf, line) &&
+        cli_ctl_text(conf, line->words, line->words_n + 1, &text, &status) == OK && !status &&
+        (line->command->flags & COMMAND_COSTS ? strstr(text, SETTING_COST) || strstr(text, "Not known: ")
+                                              : *text);
+    if (has_cost)
+        fputs(text, stderr);
+    free(text);
+    return has_cost;
+}
+
+bool cli_confirm(const struct config *conf, const struct ctl_line *line)
+{
+    const struct command *m = line->command;
+    /* A script is also told what a join gives up. */
+    bool asks = m->local == COMMAND_LOCAL_JOIN && !line->args.options_n && preview_print(conf, line);
+    if (!cli_is_at_terminal())
         return true;
-    count_print(conf, q, words, *n);
-    return cli_ask(q->effect);
+    asks |= last_node_warn(conf, line);
+    if (line->args.is_confirmed)
+        return true;
+    asks |= m->flags & COMMAND_COSTS && preview_print(conf, line);
+    if (!asks && !m->question)
+        return true;
+    ctl_count_print(stderr, conf, line);
+    intent_print(stderr, "This will", line, " Go on? [y/N] ");
+    if (cli_answer_is_yes())
+        return true;
+    fputs("Nothing was changed.\n", stderr);
+    return false;
 }

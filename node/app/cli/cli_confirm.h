@@ -2,19 +2,18 @@
 #ifndef COVEY_APP_CLI_CONFIRM_H
 #define COVEY_APP_CLI_CONFIRM_H
 
-/* Commands of `covey ctl` that one word too few, or a pattern too short, makes far larger than was meant. */
+/* What `covey ctl` says before a change: the dry run, and the question at a terminal. */
 
 #include <stdbool.h>
-#include <stddef.h>
 
 struct config;
+struct ctl_line;
 
-/* At a terminal, says how many clients or messages the command hits, and asks. True: it is meant so, or it
- * need not be asked, or there is nobody who could answer: scripts run as they are. A last word --yes of such
- * a command is the answer, and is taken off *n. */
-bool cli_confirm(const struct config *conf, const char *const *words, size_t *n);
-/* The question itself: says `what` and asks. True also if there is no terminal. */
-bool cli_ask(const char *what);
+/* Says what the command would do, and changes nothing. Returns the exit status. */
+int cli_dry_run(const struct config *conf, const struct ctl_line *line);
+/* At a terminal, shows what the command hits or costs, and asks. Returns true if it is to run. Scripts are
+ * never asked. */
+bool cli_confirm(const struct config *conf, const struct ctl_line *line);
 /* Whether a person can see a question and answer it. */
 bool cli_is_at_terminal(void);
 /* Reads the answer to a question from stdin. */

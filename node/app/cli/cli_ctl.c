@@ -1,20 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/cli_command.h"
 
-#include "node/admin/command.h"
-#include "node/admin/settings/setting_try.h"
+#include "cluster/io/join_token.h"
 #include "node/app/cli/cli_admins.h"
 #include "node/app/cli/cli_confirm.h"
 #include "node/app/cli/cli_dead_letter.h"
 #include "node/app/cli/cli_listing.h"
 #include "node/app/cli/ctl.h"
+#include "node/app/cli/ctl_answer.h"
 #include "node/app/cli/ctl_help.h"
+#include "node/app/cli/ctl_line.h"
 #include "node/app/cli/ctl_overview.h"
 #include "node/app/cli/ctl_rows.h"
 #include "node/app/cli/terminal.h"
-#include "node/backup/origin.h"
-#include "node/users/device_command.h"
-#include "node/users/switch_file.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -65,212 +63,212 @@ enum err cli_ctl_text(const struct config *conf, const char *const *words, size_
     return e;
 }
 
-enum { FILES_MAX = 2 }; /* of export and import: the backup and its passphrase */
+/* ---- words that run no command ---- */
 
-/* The node works in another folder: files of export and import are named from the root for it. False: a name
- * is too long. */
-static bool files_absolute(const char **words, size_t n, char out[FILES_MAX][PATH_MAX])
-{
-    size_t verb = strcmp(words[0], "data") == 0 || strcmp(words[0], "devices") == 0;
-    size_t files_n = strcmp(words[0], "devices") == 0 ? 1 : FILES_MAX;
-    char here[PATH_MAX];
-    if (verb == n || (strcmp(words[verb], "export") != 0 && strcmp(words[verb], "import") != 0))
-        return true;
-    for (size_t i = 0; i < files_n && verb + 1 + i < n; i++) {
-        const char **word = &words[verb + 1 + i];
-        if (!**word || **word == '/')
-            continue;
-        if (!getcwd(here, sizeof here) || snprintf(out[i], PATH_MAX, "%s/%s", here, *word) >= PATH_MAX)
-            return false;
-        *word = out[i];
-    }
-    return true;
-}
-
-/* What is sent for the words that were given: own, or what admins has of them. NULL: said. */
-static const char *const *words_sent(const struct config *conf, const char **own, size_t *n,
-                                     struct cli_admins *admins, char files[FILES_MAX][PATH_MAX])
-{
-    const char *fault = NULL;
-    if (cli_admins_concerns(own, *n)) {
-        fault = cli_admins_read(admins, conf, own, *n);
-        *n = admins->n;
-        own = admins->words;
-    } else if (!files_absolute(own, *n, files)) {
-        fault = "the name of the file is too long";
-    }
-    if (fault)
-        fprintf(stderr, "covey ctl: %s\n", fault);
-    return fault ? NULL : own;
-}
-
-/* Asks the node a second question, and writes the answer to stderr behind `heading`: scripts read stdout. A
- * node of an earlier release does not know the question, and nothing is written. */
-static bool aside_print(const struct config *conf, const char *const *words, size_t n, const char *heading)
+/* Sends the words as they are. With `is_misuse`, a refusal goes to stderr. */
+static int verbatim_send(const struct config *conf, const char *const *words, size_t n, bool is_misuse)
 {
     char *text;
     int status = 1;
-    const bool has_text = cli_ctl_text(conf, words, n, &text, &status) == OK && status == 0 && *text;
-    if (has_text)
-        fprintf(stderr, "%s%s", heading, text);
+    const enum err e = cli_ctl_text(conf, words, n, &text, &status);
+    fputs(text, is_misuse && status == 1 ? stderr : terminal_answers());
     free(text);
-    return has_text;
-}
-
-static bool is_join(const char *const *words, size_t n)
-{
-    return n == 3 && strcmp(words[0], "cluster") == 0 && strcmp(words[1], "join") == 0 &&
-           !command_asks_for_help(words, (uint32_t)n);
-}
-
-static bool join_confirm(const struct config *conf, const char *const *words)
-{
-    const char *const preview[] = {words[0], words[1], words[2], "--dry-run"};
-    return !aside_print(conf, preview, array_len(preview), "") || cli_ask("This joins the two clusters.");
-}
-
-static void pending_print(const struct config *conf, const char *const *words, size_t n)
-{
-    static const char *const pending[] = {"cluster", "pending"};
-    const struct command *m = command_find(words, (uint32_t)n);
-    if (m && m->flags & COMMAND_REPLICATES && strcmp(words[n - 1], "--dry-run") != 0)
-        aside_print(conf, pending, array_len(pending), "Warning: the change has not reached all nodes.\n");
-}
-
-/* The node's answer to words that are no command goes to stderr. The node has the last word on that: it may
- * be of another version. */
-static enum err misuse_send(const struct config *conf, const char *const *words, size_t n, int *status)
-{
-    char *text;
-    const enum err e = cli_ctl_text(conf, words, n, &text, status);
-    fputs(text, *status == 1 ? stderr : stdout);
-    free(text);
-    return e;
-}
-
-/* Returns how the warnings in the command's answer begin; NULL: the answer is printed as it comes. */
-static const char *warning_prefix(const char *const *words, size_t n)
-{
-    if (n > 1 && strcmp(words[0], "config") == 0 && strcmp(words[1], "set") == 0)
-        return SETTING_WARNING;
-    if (n > 1 && strcmp(words[0], "acl") == 0 && strcmp(words[1], "add") == 0)
-        return device_entry_warning;
-    const bool is_backup = n > 1 && strcmp(words[0], "backups") == 0 && strcmp(words[1], "create") == 0;
-    return is_backup && !terminal_is_output() ? BACKUP_ACCESS_WARNING : NULL;
-}
-
-/* The lines of the answer that begin with `warning` go to stderr. A script gets only the warnings about
- * settings: the others would change the released output of a command that has succeeded. */
-static enum err warned_send(const struct config *conf, const char *const *words, size_t n,
-                            const char *warning, int *status)
-{
-    char *text;
-    const enum err e = cli_ctl_text(conf, words, n, &text, status);
-    for (const char *line = text, *end; *line; line = end) {
-        end = line + strcspn(line, "\n");
-        end += *end == '\n';
-        FILE *out = strncmp(line, warning, strlen(warning)) == 0 ? stderr : terminal_answers();
-        if (out != stderr || isatty(STDERR_FILENO) || strcmp(warning, SETTING_WARNING) == 0)
-            fwrite(line, 1, (size_t)(end - line), out);
-        fflush(out);
-    }
-    free(text);
-    return e;
-}
-
-/* -1: no limit. */
-static int silence_max_ms(const char *const *words, size_t n)
-{
-    const struct command *m = command_find(words, (uint32_t)n);
-    return m && m->flags & COMMAND_MAY_PAUSE ? -1 : CTL_SILENCE_MAX_MS;
-}
-
-/* Returns the switch that a terminal is advised to turn on if the command adds something unused, or SWITCHES.
- * A switch has no effect while the configuration sets its key to false. */
-static enum device_switch switch_to_advise(const struct config *conf, const char *const *words, size_t n)
-{
-    if (!terminal_is_output() || n < 2 || strcmp(words[1], "add") != 0)
-        return SWITCHES;
-    if (strcmp(words[0], "devices") == 0 && conf->auth.database != CONFIG_NO)
-        return SWITCH_AUTHENTICATION;
-    if (strcmp(words[0], "acl") == 0 && conf->authorization.database != CONFIG_NO)
-        return SWITCH_AUTHORIZATION;
-    return SWITCHES;
-}
-
-/* Prints the answer with `devices switch` in place of the node's advice to edit its file. The node keeps that
- * advice, because it is part of the released output for scripts. */
-static enum err advised_send(const struct config *conf, const char *const *words, size_t n,
-                             enum device_switch s, int *status)
-{
-    char *text;
-    FILE *out = terminal_answers();
-    const enum err e = cli_ctl_text(conf, words, n, &text, status);
-    const char *unused = *status == 0 ? strstr(text, device_unused_text) : NULL;
-    fwrite(text, 1, unused ? (size_t)(unused - text) : strlen(text), out);
-    if (unused)
-        fprintf(out, "%sTo use them on all nodes, run:\ncovey ctl devices switch %s on\n", device_unused_text,
-                switch_name(s));
-    fflush(out);
-    free(text);
-    return e;
-}
-
-static enum err command_send(const struct config *conf, const char *const *words, size_t n, int *status)
-{
-    const char *warning = warning_prefix(words, n);
-    const enum device_switch advised = switch_to_advise(conf, words, n);
-    if (command_is_misused(words, (uint32_t)n))
-        return misuse_send(conf, words, n, status);
-    if (advised != SWITCHES)
-        return advised_send(conf, words, n, advised, status);
-    if (warning)
-        return warned_send(conf, words, n, warning, status);
-    return ctl_call(conf->node.ctl_socket, words, n, silence_max_ms(words, n), terminal_answers(), status);
-}
-
-static int words_run(const struct config *conf, const char *const *words, size_t n)
-{
-    int status = 1;
-    if (terminal_is_output() && ctl_help_print(words, n))
-        return 0;
-    if (terminal_is_output() && ctl_overview_print(conf, words, n, &status))
-        return status;
-    if (n == 2 && strcmp(words[0], "help") == 0 && strcmp(words[1], "all") == 0)
-        n = 1; /* a pipe gets all commands anyway */
-    if (strcmp(words[0], "backup") == 0 && !command_is_misused(words, (uint32_t)n) &&
-        !command_asks_for_help(words, (uint32_t)n))
-        return cli_backup(conf, words + 1, n - 1);
-    if (cli_listing_run(conf, words, n, &status) || cli_cluster_setup_run(conf, words, n, &status) ||
-        cli_dead_letter_run(conf, words, n, &status))
-        return status;
-    if (is_join(words, n))
-        return join_confirm(conf, words) ? cli_join(conf, words[2]) : 1;
-    size_t sent_n = n;
-    if (!cli_confirm(conf, words, &sent_n))
-        return 1;
-    CHECK(sent_n <= n);
-    const enum err e = command_send(conf, words, sent_n, &status);
     if (e == ERR_CLOSED && strcmp(words[0], "help") == 0)
         return help_offline(conf);
     if (e)
         cli_ctl_fail(conf, e);
-    else if (status == 0)
-        pending_print(conf, words, sent_n);
     return e ? 1 : status;
+}
+
+static int help_run(const struct config *conf, const char *const *words, size_t n)
+{
+    if (terminal_is_output() && ctl_help_print(words, n))
+        return 0;
+    const bool is_all = n == 2 && strcmp(words[0], "help") == 0 && strcmp(words[1], "all") == 0;
+    return verbatim_send(conf, words, is_all ? 1 : n, false); /* a pipe gets all commands anyway */
+}
+
+/* A device may call itself "--help", and scripts show each client that they have listed. */
+static bool client_named_help_print(const struct config *conf, const struct command *m,
+                                    const char *const *words, size_t n)
+{
+    char *text = NULL;
+    int status = 1;
+    const bool is_found = m->flags & COMMAND_CLIENT && !command_changes(m) && n == 3 &&
+                          cli_ctl_text(conf, words, n, &text, &status) == OK && !status;
+    if (is_found)
+        fputs(text, terminal_answers());
+    free(text);
+    return is_found;
+}
+
+static bool is_refused_by_node(const char *const *words, size_t n)
+{
+    struct arguments read;
+    if (command_is_misused(words, (uint32_t)n))
+        return true;
+    command_arguments_parse(&read, command_find(words, (uint32_t)n), words, (uint32_t)n);
+    return read.fault != ARGUMENTS_OK;
+}
+
+/* A script gets the node's refusal, whose text is released. The node may also be newer, and know the words.
+ */
+static int misuse_run(const struct config *conf, const struct ctl_line *line, bool is_person,
+                      const char *const *words, size_t n)
+{
+    const struct command *m = line->command;
+    const struct arguments *a = &line->args;
+    const bool is_of_option = a->fault == ARGUMENTS_UNKNOWN_OPTION || a->fault == ARGUMENTS_NEEDS_VALUE;
+    struct text t = {0};
+    if (!is_person && m && m->flags & COMMAND_PASSWORDS && a->values_n) {
+        text_add(&t, "covey ctl: too many words\n");
+    } else if (!is_person && line->listing && is_of_option) {
+        arguments_fault_put(&t, a, &line->grammar);
+    } else if (!is_person && !a->is_dry_run && !a->has_separator && is_refused_by_node(words, n)) {
+        const bool writes_stdout = m && (m->local == COMMAND_LOCAL_BACKUP || m->local == COMMAND_LOCAL_INIT);
+        return verbatim_send(conf, words, n, writes_stdout || command_is_misused(words, (uint32_t)n));
+    } else if (!m || (!m->verb && !m->args_max && !is_of_option)) {
+        command_misuse_put(&t, words, (uint32_t)n, is_person ? ctl_help_usage_print : command_usage_put);
+    } else {
+        (is_person ? ctl_help_usage_print : command_usage_put)(&t, m);
+        arguments_fault_put(&t, a, &line->grammar);
+    }
+    fwrite(t.p, 1, t.n, stderr);
+    text_fini(&t);
+    return 1;
+}
+
+/* ---- a command ---- */
+
+/* What the command line sends in place of typed values. */
+struct replaced_values {
+    char files[GRAMMAR_VALUES_MAX][PATH_MAX];
+    struct cli_admins password;
+};
+
+/* The node works in another folder, so it gets absolute paths; and it gets passwords as hashes. Returns what
+ * is wrong, or NULL. */
+static const char *values_replace(const struct config *conf, struct ctl_line *line,
+                                  struct replaced_values *out)
+{
+    char here[PATH_MAX];
+    for (uint32_t i = 0; i < line->args.values_n && i < line->grammar.values_n; i++) {
+        const char **value = &line->args.values[i];
+        if (!line->grammar.values[i].is_file || line->command->local || !**value || **value == '/')
+            continue;
+        if (!getcwd(here, sizeof here) ||
+            snprintf(out->files[i], PATH_MAX, "%s/%s", here, *value) >= PATH_MAX)
+            return "the name of the file is too long";
+        *value = out->files[i];
+    }
+    return line->command->flags & COMMAND_PASSWORDS ? cli_admins_read(&out->password, conf, line) : NULL;
+}
+
+/* Returns false, having printed nothing, if the node is to run the command. */
+static bool local_run(const struct config *conf, const struct ctl_line *line, int *status)
+{
+    const enum command_local local = line->command->local;
+    const bool is_plain = !line->args.options_n;
+    if ((local == COMMAND_LOCAL_HEALTH || local == COMMAND_LOCAL_NODES) && is_plain && terminal_is_output() &&
+        ctl_overview_print(conf, local == COMMAND_LOCAL_HEALTH, status))
+        return true;
+    if (local == COMMAND_LOCAL_DEAD_LETTER)
+        return cli_dead_letter_run(conf, &line->args, status);
+    if (local == COMMAND_LOCAL_BACKUP)
+        *status = cli_backup(conf, &line->args);
+    else if (local == COMMAND_LOCAL_INIT)
+        *status = cli_cluster_init(conf, &line->args);
+    else if (cli_cluster_has_token(line))
+        *status = cli_cluster_join(conf, &line->args);
+    else if (local == COMMAND_LOCAL_JOIN && is_plain && line->args.values_n == 1)
+        *status = cli_join(conf, line->args.values[0]);
+    else
+        return line->listing && cli_listing_run(conf, line, status);
+    return true;
+}
+
+/* A node of an earlier release does not know the question, and nothing is printed. */
+static void pending_print(const struct config *conf)
+{
+    char *text;
+    int status = 1;
+    if (cli_ctl_text(conf, (const char *const[]){"cluster", "pending"}, 2, &text, &status) == OK && !status &&
+        *text)
+        fprintf(stderr, "Warning: the change has not reached all nodes.\n%s", text);
+    free(text);
+}
+
+static int parsed_line_run(const struct config *conf, struct ctl_line *line, bool is_console)
+{
+    static struct replaced_values replaced;
+    int status = 1;
+    line->args.is_dry_run &= command_changes(line->command);
+    const char *fault = is_console ? NULL : values_replace(conf, line, &replaced);
+    if (!fault && !ctl_line_write(line) && !line->listing && !line->command->local)
+        fault = "the node would take one of these values for an option";
+    if (fault) {
+        fprintf(stderr, "covey ctl: %s\n", fault);
+        return 1;
+    }
+    if (line->args.is_dry_run)
+        return cli_dry_run(conf, line);
+    if (!cli_confirm(conf, line))
+        return 1;
+    if (!is_console && local_run(conf, line, &status))
+        return status;
+    if (command_is_misused(line->words, line->words_n))
+        return verbatim_send(conf, line->words, line->words_n, true);
+    status = ctl_answer_print(conf, line);
+    if (!status && line->command->flags & COMMAND_REPLICATES)
+        pending_print(conf);
+    return status;
+}
+
+int cli_ctl_run(const struct config *conf, enum cli_ctl_entry entry, const char *const *words, size_t n)
+{
+    const bool is_person = cli_is_at_terminal() && terminal_is_output();
+    struct ctl_line line;
+    ctl_line_parse(&line, is_person ? ARGUMENTS_OF_PERSON : ARGUMENTS_OF_SCRIPT, words, n);
+    const struct command *m = line.command;
+    const bool has_file = line.args.values_n && line.grammar.values[0].is_file;
+    if (command_asks_for_help(words, (uint32_t)n) && (is_person || !has_file || m->local))
+        return help_run(conf, words, n);
+    if (line.args.wants_help && !m)
+        return help_run(conf, (const char *const[]){"help", words[0]}, 2);
+    if (line.args.wants_help) {
+        if (is_person || !client_named_help_print(conf, m, words, n))
+            ctl_help_command_print(m);
+        return 0;
+    }
+    if (entry == CLI_CTL_CLUSTER && m && m->local == COMMAND_LOCAL_JOIN && !cli_cluster_has_token(&line)) {
+        fprintf(stderr, "%s\n", join_token_why(ERR_NOTFOUND));
+        return 1;
+    }
+    if (!m || line.args.fault)
+        return misuse_run(conf, &line, is_person, words, n);
+    return parsed_line_run(conf, &line, entry == CLI_CTL_CONSOLE);
+}
+
+int cli_ctl_enter(const struct cli *cli, enum cli_ctl_entry entry)
+{
+    const char **words = mem_alloc((cli->args_n + 3) * sizeof *words);
+    size_t n = 0;
+    if (entry == CLI_CTL_CLUSTER)
+        words[n++] = "cluster";
+    if (!cli->args_n)
+        words[n++] = "help";
+    if (cli->is_dry_run)
+        words[n++] = "--dry-run";
+    for (size_t i = 0; i < cli->args_n; i++)
+        words[n++] = cli->args[i];
+    struct config *conf = cli_config_load(cli, CONFIG_ERRORS_IGNORED);
+    const int status = conf ? cli_ctl_run(conf, entry, words, n) : 1;
+    config_free(conf);
+    free(words);
+    return status;
 }
 
 int cli_ctl(const struct cli *cli)
 {
-    static const char *const help[] = {"help"};
-    char files[FILES_MAX][PATH_MAX];
-    struct cli_admins admins;
-    const char **own = cli->args_n ? mem_dup(cli->args, cli->args_n * sizeof *own) : NULL;
-    size_t n = own ? cli->args_n : 1;
-    struct config *conf = cli_config_load(cli, CONFIG_ERRORS_IGNORED);
-    const char *const *words = conf && own ? words_sent(conf, own, &n, &admins, files) : help;
-    const int status = conf && words ? words_run(conf, words, n) : 1;
-    config_free(conf);
-    free(own);
-    return status;
+    return cli_ctl_enter(cli, CLI_CTL_SHELL);
 }

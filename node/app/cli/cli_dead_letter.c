@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/cli_dead_letter.h"
 
+#include "node/admin/command/arguments.h"
 #include "node/admin/kit/json_base64.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/kit/text.h"
@@ -16,13 +17,13 @@
 enum { HEX_LINE_BYTES = 16 };
 
 /* Returns the letter with its payload from the offset on. NULL: stderr says why not. */
-static json_t *letter_piece_ask(const struct config *conf, const char *const *words, size_t offset)
+static json_t *letter_piece_ask(const struct config *conf, const struct arguments *args, size_t offset)
 {
     struct ctl_rows answer;
-    char *path = api_path_fill("/shared_groups/{}/dead_letters", words[2]);
+    char *path = api_path_fill("/shared_groups/{}/dead_letters", args->values[0]);
     json_t *piece = NULL;
     if (ctl_rows_ask(&answer, conf,
-                     json_pack("[soo]", "api", json_sprintf("%s/%s", path, words[3]),
+                     json_pack("[soo]", "api", json_sprintf("%s/%s", path, args->values[1]),
                                json_sprintf("offset=%zu", offset))))
         piece = json_incref(json_array_get(answer.values, 0));
     else if (answer.error)
@@ -50,9 +51,9 @@ static bool letter_piece_decode(struct text *payload, const json_t *piece)
 }
 
 /* Returns the letter, and its whole payload. NULL: stderr says why not. */
-static json_t *letter_read(const struct config *conf, const char *const *words, struct text *payload)
+static json_t *letter_read(const struct config *conf, const struct arguments *args, struct text *payload)
 {
-    for (json_t *piece; (piece = letter_piece_ask(conf, words, payload->n));) {
+    for (json_t *piece; (piece = letter_piece_ask(conf, args, payload->n));) {
         const bool has_grown = letter_piece_decode(payload, piece);
         if ((int64_t)payload->n == json_int(piece, "payload_size", -1))
             return piece;
@@ -117,14 +118,14 @@ static void letter_print(json_t *letter, struct bytes payload, bool is_json)
     text_fini(&out);
 }
 
-bool cli_dead_letter_run(const struct config *conf, const char *const *words, size_t n, int *status)
+bool cli_dead_letter_run(const struct config *conf, const struct arguments *args, int *status)
 {
-    const bool is_json = n == 5 && strcmp(words[4], "--json") == 0;
-    if (n - is_json != 4 || strcmp(words[0], "dead_letters") != 0 || strcmp(words[1], "show") != 0 ||
-        !*words[3] || words[3][strspn(words[3], "0123456789")])
+    const bool is_json = arguments_option(args, "--json") != NULL;
+    const char *id = args->values[1];
+    if (!*id || id[strspn(id, "0123456789")])
         return false;
     struct text payload = {0};
-    json_t *letter = letter_read(conf, words, &payload);
+    json_t *letter = letter_read(conf, args, &payload);
     *status = !letter;
     if (letter)
         letter_print(letter, bytes_of(payload.p, payload.n), is_json);

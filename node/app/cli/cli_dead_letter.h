@@ -6,11 +6,11 @@
  * puts the letter together. A terminal gets text, and a pipe one line of JSON. */
 
 #include <stdbool.h>
-#include <stddef.h>
 
+struct arguments;
 struct config;
 
-/* Returns false if the words are not that command, with a subscription and a number. */
-bool cli_dead_letter_run(const struct config *conf, const char *const *words, size_t n, int *status);
+/* Returns false if the id is no number. */
+bool cli_dead_letter_run(const struct config *conf, const struct arguments *args, int *status);
 
 #endif

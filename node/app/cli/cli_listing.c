@@ -7,17 +7,17 @@
 #include "node/admin/list/order.h"
 #include "node/admin/list/search.h"
 #include "node/app/cli/cli_command.h"
+#include "node/app/cli/ctl_line.h"
 #include "node/app/cli/ctl_rows.h"
 #include "node/app/cli/table.h"
 #include "node/app/cli/terminal.h"
 #include "proto/base/check.h"
-#include "proto/base/spelling.h"
 
 #include <stdlib.h>
 
 enum { PAGE_ROWS = 5000 };
 
-enum option { JSON, ALL_NODES, DESC, NODE, TENANT, SORT, SEARCH, LIMIT, OPTIONS, FIRST_WITH_VALUE = NODE };
+enum option { JSON, ALL_NODES, DESC, NODE, TENANT, SORT, SEARCH, LIMIT, OPTIONS };
 static const char *const option_names[OPTIONS] = {"--json",   "--all-nodes", "--desc",   "--node",
                                                   "--tenant", "--sort",      "--search", "--limit"};
 
@@ -34,26 +34,7 @@ struct run {
 
 /* ---- options -------------------------------------------------------------------------------------- */
 
-enum parsed { PARSED, PARSED_WRONG /* and said */, PARSED_OTHER /* the node says what is wrong */ };
-
-static enum parsed option_unknown(const char *word)
-{
-    struct text t = {0};
-    const char *meant = NULL;
-    for (int i = 0; i < OPTIONS && !meant; i++)
-        meant =
-            spelling_distance(bytes_str(option_names[i]), bytes_str(word), 1) <= 1 ? option_names[i] : NULL;
-    text_escaped(&t, bytes_str(word), "");
-    fprintf(stderr, "There is no option \"%.*s\"", (int)t.n, t.p);
-    if (meant)
-        fprintf(stderr, "; did you mean \"%s\"?\n", meant);
-    else
-        fprintf(stderr, ". \"covey help ctl\" lists all.\n");
-    text_fini(&t);
-    return PARSED_WRONG;
-}
-
-static enum parsed options_check(struct run *r)
+static bool options_check(struct run *r)
 {
     const char *limit = r->options[LIMIT], *fault = NULL;
     char *end = NULL;
@@ -66,37 +47,7 @@ static enum parsed options_check(struct run *r)
         fault = "--tenant: the rows of this list have no such field.";
     if (fault)
         fprintf(stderr, "%s\n", fault);
-    return fault ? PARSED_WRONG : PARSED;
-}
-
-static enum parsed options_read(struct run *r, const char *const *words, size_t n)
-{
-    size_t at = r->listing->verb ? 2 : 1;
-    if (r->listing->flags & LISTING_WITH_ARGUMENT) {
-        if (at == n)
-            return PARSED_OTHER;
-        r->argument = words[at++];
-    }
-    for (; at < n; at++) {
-        int i = 0;
-        while (i < OPTIONS && strcmp(option_names[i], words[at]) != 0)
-            i++;
-        if (i == OPTIONS && r->listing->argument && !r->argument) {
-            r->argument = words[at];
-            continue;
-        }
-        if (i == OPTIONS)
-            return words[at][0] == '-' && (at > 1 || words[at][1] == '-') && strcmp(words[at], "--help") != 0
-                       ? option_unknown(words[at])
-                       : PARSED_OTHER;
-        if (i >= FIRST_WITH_VALUE && ++at == n) {
-            fprintf(stderr, "%s needs a value.\n", option_names[i]);
-            return PARSED_WRONG;
-        }
-        r->options[i] = words[at];
-        r->has_options = true;
-    }
-    return options_check(r);
+    return !fault;
 }
 
 /* ---- printing ------------------------------------------------------------------------------------- */
@@ -301,13 +252,17 @@ static enum asked whole_print(struct run *r)
     return unknown ? ASKED_FAILED : ASKED;
 }
 
-bool cli_listing_run(const struct config *conf, const char *const *words, size_t n, int *status)
+bool cli_listing_run(const struct config *conf, const struct ctl_line *line, int *status)
 {
-    struct run r = {.conf = conf, .listing = ctl_listing_find(words, n)};
-    const enum parsed parsed = r.listing ? options_read(&r, words, n) : PARSED_OTHER;
+    struct run r = {.conf = conf,
+                    .listing = line->listing,
+                    .has_options = line->args.options_n > 0,
+                    .argument = line->args.values_n ? line->args.values[0] : NULL};
+    for (int i = 0; i < OPTIONS; i++)
+        r.options[i] = arguments_option(&line->args, option_names[i]);
     *status = 1;
-    if (parsed != PARSED)
-        return parsed == PARSED_WRONG;
+    if (!options_check(&r))
+        return true;
     const bool is_default = r.listing->flags & LISTING_ALWAYS ||
                             (terminal_is_output() && !(r.listing->flags & LISTING_ON_REQUEST));
     if (!r.has_options && !is_default)

@@ -6,12 +6,12 @@
  * listing is the node's own text, which scripts parse. */
 
 #include <stdbool.h>
-#include <stddef.h>
 
 struct config;
+struct ctl_line;
 
 /* Prints the listing and sets the exit status. Returns false, having printed nothing, if the words are to go
  * to the node as they are. */
-bool cli_listing_run(const struct config *conf, const char *const *words, size_t n, int *status);
+bool cli_listing_run(const struct config *conf, const struct ctl_line *line, int *status);
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/console.h"
 
+#include "node/app/cli/cli_command.h"
 #include "node/app/cli/ctl.h"
-#include "node/app/cli/terminal.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -12,7 +12,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-enum { PING_EVERY_MS = 50, PING_TIMEOUT_MS = 1000, CALL_TIMEOUT_MS = 60000 };
+enum { PING_EVERY_MS = 50, PING_TIMEOUT_MS = 1000 };
 
 size_t console_split(char *line, const char *words[CONSOLE_WORDS_MAX])
 {
@@ -45,13 +45,9 @@ size_t console_split(char *line, const char *words[CONSOLE_WORDS_MAX])
 static void line_run(const struct config *conf, char *line)
 {
     const char *words[CONSOLE_WORDS_MAX];
-    int status;
     size_t n = console_split(line, words);
-    if (n == 0)
-        return;
-    enum err e = ctl_call(conf->node.ctl_socket, words, n, CALL_TIMEOUT_MS, terminal_answers(), &status);
-    if (e)
-        printf("no answer: %s\n", err_name(e));
+    if (n)
+        cli_ctl_run(conf, CLI_CTL_CONSOLE, words, n);
 }
 
 static bool is_exit(const char *line)

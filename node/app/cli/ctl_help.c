@@ -2,6 +2,7 @@
 #include "node/app/cli/ctl_help.h"
 
 #include "node/admin/command.h"
+#include "node/admin/command/listings.h"
 #include "node/admin/module.h"
 #include "node/app/cli/terminal.h"
 
@@ -64,9 +65,31 @@ static void subjects_print(void)
 
 static void command_print(const struct command *m)
 {
-    printf("  %s%s%s%s%s\n", m->group, m->verb ? " " : "", m->verb ? m->verb : "", *m->args ? " " : "",
-           m->args);
+    char name[COMMAND_NAME_MAX];
+    terminal_usage_print(command_name(name, m), m->args);
     terminal_paragraph_print("", HELP_INDENT, bytes_str(m->help));
+}
+
+void ctl_help_usage_print(struct text *unused, const struct command *m)
+{
+    (void)unused;
+    command_print(m);
+}
+
+void ctl_help_command_print(const struct command *m)
+{
+    const struct command *form;
+    for (size_t i = 0; (form = command_at(i)); i++)
+        if (command_has_name_of(form, m))
+            command_print(form);
+    putchar('\n');
+    if (ctl_listing_of(m))
+        terminal_usage_print("Options:", LISTING_OPTIONS);
+    if (m->local == COMMAND_LOCAL_JOIN)
+        puts("  To join with a token, see: covey help cluster");
+    if (command_changes(m))
+        puts("  --dry-run  say what would be done, and change nothing\n  --yes      do not ask");
+    puts("  --         all further words are values, even if they begin with a dash");
 }
 
 static void all_print(void)

@@ -8,8 +8,15 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct command;
+struct text;
+
 /* Prints the help that the words ask for. Returns false, having printed nothing, if they ask for none, or
  * for that of an unknown command. */
 bool ctl_help_print(const char *const *words, size_t n);
+/* Prints the forms of one command, and its further options; also into a pipe. */
+void ctl_help_command_print(const struct command *m);
+/* A command_usage_fn that prints to the terminal at once, and leaves the text as it is. */
+void ctl_help_usage_print(struct text *unused, const struct command *m);
 
 #endif

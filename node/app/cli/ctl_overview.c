@@ -239,12 +239,8 @@ static bool overview_print(const struct overview *o, bool has_table)
     return is_healthy;
 }
 
-bool ctl_overview_print(const struct config *conf, const char *const *words, size_t n, int *status)
+bool ctl_overview_print(const struct config *conf, bool is_health, int *status)
 {
-    const bool is_health = n == 1 && strcmp(words[0], "health") == 0;
-    if (!is_health && !(n == 1 && strcmp(words[0], "nodes") == 0) &&
-        !(n == 2 && strcmp(words[0], "cluster") == 0 && strcmp(words[1], "status") == 0))
-        return false;
     struct overview o = {.health = ctl_api_get(conf, "/health")};
     o.nodes = o.health ? ctl_api_get(conf, "/nodes") : NULL;
     o.cluster = o.nodes ? ctl_api_get(conf, "/cluster") : NULL;

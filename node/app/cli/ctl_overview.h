@@ -6,12 +6,11 @@
  * problem once, with its nodes and its remedy. The last two commands also have a row for each node. */
 
 #include <stdbool.h>
-#include <stddef.h>
 
 struct config;
 
-/* Returns false, having printed nothing, if the words are other ones, or if the node does not tell: it may be
+/* Returns false, having printed nothing, if the node does not tell: it may be
  * stopped, or of an earlier release. Else sets the exit status. */
-bool ctl_overview_print(const struct config *conf, const char *const *words, size_t n, int *status);
+bool ctl_overview_print(const struct config *conf, bool is_health, int *status);
 
 #endif

@@ -64,17 +64,29 @@ FILE *terminal_answers(void)
     return answers;
 }
 
-static size_t terminal_width(void)
+static size_t terminal_columns(size_t if_unknown)
 {
     struct winsize size;
-    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || !size.ws_col)
-        return WIDTH_USUAL;
-    return size.ws_col < WIDTH_MAX ? size.ws_col : WIDTH_MAX;
+    return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col ? size.ws_col : if_unknown;
+}
+
+void terminal_usage_print(const char *name, const char *args)
+{
+    const size_t width = terminal_columns(SIZE_MAX);
+    size_t column = (size_t)printf("  %s", name);
+    for (size_t n; *args; args += n + (args[n] == ' ')) {
+        n = strcspn(args, *args == '[' ? "]" : *args == '<' ? ">" : " ");
+        n += strcspn(args + n, " ");
+        if (column + 1 + n > width)
+            column = (size_t)printf("\n   ") - 1;
+        column += (size_t)printf(" %.*s", (int)n, args);
+    }
+    putchar('\n');
 }
 
 void terminal_paragraph_print(const char *head, int indent, struct bytes text)
 {
-    const size_t width = terminal_width();
+    const size_t columns = terminal_columns(WIDTH_USUAL), width = columns < WIDTH_MAX ? columns : WIDTH_MAX;
     struct text shown = {0};
     size_t column = (size_t)printf("%-*s", indent, head);
     text_shown(&shown, text);

@@ -15,5 +15,7 @@ FILE *terminal_answers(void);
 /* Prints a line that begins with `head`, and from column `indent` on the text, broken at blanks to the width
  * of the terminal. The text is escaped. */
 void terminal_paragraph_print(const char *head, int indent, struct bytes text);
+/* Prints a command's name and arguments. A line that the terminal would break is broken between arguments. */
+void terminal_usage_print(const char *name, const char *args);
 
 #endif

@@ -45,12 +45,12 @@ static void bridges_resume(struct call *c)
 
 const struct command commands_bridges[] = {
     {"bridges", "list", "", "List the bridges, with their state and counts on this node", 0, 0, COMMAND_LOOKS,
-     list},
+     .run = list},
     {"bridges", "test", "<name>", "Try the login at each server of a bridge, from this node", 1, 1,
-     COMMAND_LOOKS, bridges_test},
+     COMMAND_LOOKS, .run = bridges_test},
     {"bridges", "pause", "<name>", "Disconnect a bridge, which keeps queueing its messages", 1, 1,
-     COMMAND_CHANGES | COMMAND_REPLICATES, bridges_pause},
+     COMMAND_CHANGES | COMMAND_REPLICATES, .run = bridges_pause, .does = "pause/Paused the bridge {0}"},
     {"bridges", "resume", "<name>", "Let a paused bridge connect again", 1, 1,
-     COMMAND_CHANGES | COMMAND_REPLICATES, bridges_resume},
+     COMMAND_CHANGES | COMMAND_REPLICATES, .run = bridges_resume, .does = "resume/Resumed the bridge {0}"},
     {0},
 };

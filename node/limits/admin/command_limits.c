@@ -9,6 +9,6 @@ static void limits_usage(struct call *c)
 
 const struct command commands_limits[] = {
     {"limits", "usage", "", "List the users and addresses that are nearest to a limit", 0, 0, COMMAND_LOOKS,
-     limits_usage},
+     .run = limits_usage},
     {0},
 };

@@ -24,27 +24,17 @@ static const char *node_name(const struct call *c)
     return node_conf(c->env->conf.node)->name;
 }
 
-/* Checks that the arguments from index `from` on are only --all-nodes and, with has_json, --json. Prints the
- * usage otherwise. */
-static bool options_validate(struct call *c, uint32_t from, bool has_json)
+static void plugin_usage_fail(struct call *c)
 {
-    for (uint32_t i = from; i < c->args_n; i++) {
-        if (strcmp(c->args[i], "--all-nodes") == 0 || (has_json && strcmp(c->args[i], "--json") == 0))
-            continue;
-        text_add(&c->out, "Usage: ");
-        command_usage_put(&c->out, c->command);
-        c->status = 1;
-        return false;
-    }
-    return true;
+    text_add(&c->out, "Usage: ");
+    command_usage_put(&c->out, c->command);
+    c->status = 1;
 }
 
 static void list(struct call *c)
 {
     struct plugin_info p;
     bool is_json = call_has(c, "--json"), is_all = call_has(c, "--all-nodes");
-    if (!options_validate(c, 0, true))
-        return;
     for (uint32_t i = 0; supervisor_info(c->env->conf.supervisor, i, &p); i++) {
         if (is_json) {
             json_line_put(&c->out, plugin_row(node_name(c), &p));
@@ -106,8 +96,6 @@ static void show(struct call *c)
     struct plugin_info p;
     struct text *out = &c->out;
     char when[TEXT_TIME_N];
-    if (!options_validate(c, 1, true))
-        return;
     bool is_all = call_has(c, "--all-nodes");
     if (!find(c, &p)) {
         if (!is_all)
@@ -214,8 +202,6 @@ static void applied_put(struct call *c, const struct api_call *result)
 /* path NULL: a reload, which has no route. */
 static void act(struct call *c, const char *path)
 {
-    if (!options_validate(c, 1, false))
-        return;
     bool is_begun = c->is_remote && c->listing.place;
     if (!is_begun && path)
         API_REQUEST(c, API_PUT, path, .params = {c->args[0]}, .put = applied_put, .refusal_put = applied_put);
@@ -253,17 +239,20 @@ static void reload(struct call *c)
 
 const struct command commands_plugins[] = {
     {"plugins", "list", "[--json] [--all-nodes]", "List the plugins that the configuration names", 0, 2,
-     COMMAND_NODES, list},
+     COMMAND_NODES, .run = list, .refuse = plugin_usage_fail},
     {"plugins", "show", "<name> [--json] [--all-nodes]", "Show a plugin: state, counters, last lines", 1, 3,
-     COMMAND_NODES, show},
-    {"plugins", "start", "<name> [--all-nodes]", "Start a plugin", 1, 2, CHANGES, start},
+     COMMAND_NODES, .run = show, .refuse = plugin_usage_fail},
+    {"plugins", "start", "<name> [--all-nodes]", "Start a plugin", 1, 2, CHANGES, .run = start,
+     .does = "start the plugin {0}", .refuse = plugin_usage_fail},
     {"plugins", "stop", "<name> [--all-nodes]", "Stop a plugin; a restart of the node does not start it", 1,
-     2, CHANGES, stop},
+     2, CHANGES, .run = stop, .does = "stop the plugin {0}", .refuse = plugin_usage_fail},
     {"plugins", "restart", "<name> [--all-nodes]", "Stop a plugin and start it again", 1, 2, CHANGES,
-     restart},
-    {"plugins", "load", "<name> [--all-nodes]", "Same as plugins start", 1, 2, CHANGES, start},
-    {"plugins", "unload", "<name> [--all-nodes]", "Same as plugins stop", 1, 2, CHANGES, stop},
+     .run = restart, .does = "restart the plugin {0}", .refuse = plugin_usage_fail},
+    {"plugins", "load", "<name> [--all-nodes]", "Same as plugins start", 1, 2, CHANGES, .run = start,
+     .does = "start the plugin {0}", .refuse = plugin_usage_fail},
+    {"plugins", "unload", "<name> [--all-nodes]", "Same as plugins stop", 1, 2, CHANGES, .run = stop,
+     .does = "stop the plugin {0}", .refuse = plugin_usage_fail},
     {"plugins", "reload", "<name> [--all-nodes]", "Let a plugin read its options again", 1, 2, CHANGES,
-     reload},
+     .run = reload, .does = "reload the plugin {0}", .refuse = plugin_usage_fail},
     {0},
 };

@@ -170,7 +170,7 @@ static void show_json(struct call *c)
 
 static void show(struct call *c)
 {
-    if (c->args_n > 1) {
+    if (call_has(c, "--json")) {
         show_json(c);
         return;
     }
@@ -228,20 +228,26 @@ static void disable(struct call *c)
 
 const struct command commands_rules[] = {
     {"rules", "list", "", "List the rules, with what this node has counted of each", 0, 0, COMMAND_ROWS,
-     list},
+     .run = list},
     {"rules", "actions", "", "List the actions that send to servers, with what waits for them on this node",
-     0, 0, COMMAND_ROWS, actions},
+     0, 0, COMMAND_ROWS, .run = actions},
     {"rules", "discard", "<action>", "Discard the messages of a deleted action that wait on this node", 1, 1,
-     COMMAND_CHANGES, discard},
+     COMMAND_CHANGES, .run = discard, .does = "discard/Discarded this node's messages for {0}",
+     COMMAND_ASKS("Messages that wait", "actions", "id", .sum = {"queuing"}, .is_whole = true,
+                  .is_local = true)},
     {"rules", "sources", "", "List the sources that read from other brokers, with their state on this node",
-     0, 0, COMMAND_ROWS, sources},
+     0, 0, COMMAND_ROWS, .run = sources},
     {"rules", "show", "<id>", "Show a rule, with its counters and last failures on this node", 1, 1,
-     COMMAND_ROWS, show},
+     COMMAND_ROWS, .run = show},
     {"rules", "create", "<id> <sql> [<actions>]",
      "Make a rule on all nodes; actions are JSON, as '[\"http:hook\", {\"function\": \"console\"}]'", 2, 3,
-     COMMAND_CHANGES | COMMAND_REPLICATES, create},
-    {"rules", "delete", "<id>", "Delete a rule", 1, 1, COMMAND_CHANGES | COMMAND_REPLICATES, delete},
-    {"rules", "enable", "<id>", "Switch a rule on", 1, 1, COMMAND_CHANGES | COMMAND_REPLICATES, enable},
-    {"rules", "disable", "<id>", "Switch a rule off", 1, 1, COMMAND_CHANGES | COMMAND_REPLICATES, disable},
+     COMMAND_CHANGES | COMMAND_REPLICATES, .run = create, .does = "create/Created the rule {0}"},
+    {"rules", "delete", "<id>", "Delete a rule", 1, 1, COMMAND_CHANGES | COMMAND_REPLICATES, .run = delete,
+     .does = "delete/Deleted the rule {0}",
+     COMMAND_ASKS("Rules with this id", "list", "id", .is_whole = true, .is_local = true)},
+    {"rules", "enable", "<id>", "Switch a rule on", 1, 1, COMMAND_CHANGES | COMMAND_REPLICATES, .run = enable,
+     .does = "enable/Enabled the rule {0}"},
+    {"rules", "disable", "<id>", "Switch a rule off", 1, 1, COMMAND_CHANGES | COMMAND_REPLICATES,
+     .run = disable, .does = "disable/Disabled the rule {0}"},
     {0},
 };

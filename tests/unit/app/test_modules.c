@@ -85,8 +85,8 @@ static void command_ring(struct call *c)
 }
 
 static const struct command doorbell_commands[] = {
-    {"doorbell", "show", "", "Show the bell of each node", 0, 0, COMMAND_LOOKS, command_show},
-    {"doorbell", "ring", "", "Ring the bell", 0, 0, COMMAND_CHANGES, command_ring},
+    {"doorbell", "show", "", "Show the bell of each node", 0, 0, COMMAND_LOOKS, .run = command_show},
+    {"doorbell", "ring", "", "Ring the bell", 0, 0, COMMAND_CHANGES, .run = command_ring},
     {0},
 };
 
@@ -206,16 +206,13 @@ static void the_manuals_have_them_too(void **state)
     assert_non_null(strstr(output_of(p, "man covey-alarms"), ".SH Doors\n.TP\n\\fBvisitor/DOOR\\fR\n"));
 }
 
-static void each_listing_and_question_has_its_command(void **state)
+static void each_listing_has_its_command(void **state)
 {
     (void)state;
     modules_each (m) {
         for (const struct ctl_listing *l = m->listings; l && l->group; l++)
-            assert_ptr_equal(ctl_listing_find((const char *[]){l->group, l->verb}, l->verb ? 2 : 1), l);
-        for (const struct ctl_question *q = m->questions; q && q->group; q++) {
-            const struct command *command = command_find((const char *[]){q->group, q->verb}, 2);
-            assert_true(command && command->verb && q->words_min >= 2);
-        }
+            assert_ptr_equal(
+                ctl_listing_of(command_find((const char *[]){l->group, l->verb}, l->verb ? 2 : 1)), l);
     }
 }
 
@@ -264,7 +261,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_node_has_the_rows_of_a_new_module, place_make, place_remove),
         cmocka_unit_test_setup_teardown(the_manuals_have_them_too, place_make, place_remove),
-        cmocka_unit_test(each_listing_and_question_has_its_command),
+        cmocka_unit_test(each_listing_has_its_command),
         cmocka_unit_test(each_alarm_has_one_row),
         cmocka_unit_test(a_mistake_in_a_row_is_named),
     };
