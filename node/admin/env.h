@@ -16,6 +16,7 @@
 
 struct accounts;
 struct acl_file;
+struct admin_env;
 struct admin_reload;
 struct api;
 struct authn;
@@ -127,6 +128,10 @@ struct admin_conf {
     char *(*settings_try)(void *ctx, const struct json_t *stored, const char *key);
     /* Returns what would end on this node with these settings: see settings/cost_count.h. Changes nothing. */
     struct json_t *(*settings_losses)(void *ctx, const struct json_t *stored);
+    /* Tries a change (settings/setting_cost.h) on this node's clients: see cost/census.h. `stored` has the
+     * settings after it, or is NULL if it has neither settings nor switches. */
+    struct json_t *(*clients_try)(const struct admin_env *env, const struct json_t *stored,
+                                  const struct json_t *change);
     /* Reads a map as the configuration file would have it. NULL: the text is none. */
     struct json_t *(*yaml_map)(const char *text);
     /* Stores these values and this secret (node/app/config/config_membership.h), and has the node restart

@@ -91,6 +91,7 @@ covey_library(NAME node_app
     salvage/node_salvage.c
     salvage/sessions.c
     setting_info.c
+    access_trial.c
     setting_losses.c
     setting_trial.c
     tenants_loss.c

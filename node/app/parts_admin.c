@@ -13,6 +13,7 @@
 #include "node/app/notify.h"
 #include "node/app/reload.h"
 #include "node/app/setting_info.h"
+#include "node/app/access_trial.h"
 #include "node/app/setting_losses.h"
 #include "node/app/setting_trial.h"
 #include "node/bridge/bridge_manager.h"
@@ -93,6 +94,17 @@ static struct json_t *on_settings_losses(void *parts, const struct json_t *store
     return setting_losses(reload_generation(p->reload)->conf, p->io, p->env, stored);
 }
 
+static json_t *on_clients_try(const struct admin_env *env, const json_t *stored, const json_t *change)
+{
+    const struct parts *p = env->conf.reload_ctx;
+    const struct generation *now = reload_generation(p->reload);
+    struct config *next =
+        stored ? setting_config_load(now->conf, p->env, stored, json_object_get(change, "switches")) : NULL;
+    json_t *result = next || !stored ? access_trial_run(env, now, next, change) : NULL;
+    config_free(next);
+    return result;
+}
+
 static struct admin_http http_of(const struct config_http *conf)
 {
     struct admin_http h = {.addr_n = conf->bind.len,
@@ -161,6 +173,7 @@ enum err parts_admin_start(struct parts *p)
         .reload = on_reload,
         .settings_check = on_settings_check,
         .settings_try = on_settings_try,
+        .clients_try = on_clients_try,
         .settings_losses = on_settings_losses,
         .yaml_map = config_yaml_map,
         .key_is_secret = config_section_key_is_secret,

@@ -2,7 +2,6 @@
 #include "node/app/setting_losses.h"
 
 #include "node/admin/kit/json.h"
-#include "node/admin/settings/cost_count.h"
 #include "node/app/config/config_arena.h"
 #include "node/bridge/conf.h"
 #include "node/core/history/definition.h"
@@ -13,67 +12,16 @@
 
 #include <unistd.h>
 
-static uint32_t listener_logins(const struct config_listener *l)
-{
-    uint32_t logins = l->allow_anonymous ? LOGIN_ANONYMOUS : 0;
-    for (uint32_t i = 0; i < l->vet.n; i++)
-        logins |= 1u << l->vet.step[i];
-    return logins;
-}
-
-/* ---- keys that can shut clients out ---- */
+/* ---- limits: only what a client does later shows whether they affect it ---- */
 
 static bool number_falls(const void *before, const void *after)
 {
     return *(const uint64_t *)after < *(const uint64_t *)before;
 }
 
-static bool set_shrinks(const void *before, const void *after)
-{
-    return (*(const uint64_t *)before & ~*(const uint64_t *)after) != 0;
-}
-
-static bool switch_goes_on(const void *before, const void *after)
-{
-    return !*(const bool *)before && *(const bool *)after;
-}
-
 static bool switch_goes_off(const void *before, const void *after)
 {
     return *(const bool *)before && !*(const bool *)after;
-}
-
-static bool switch_flips(const void *before, const void *after)
-{
-    return *(const bool *)before != *(const bool *)after;
-}
-
-/* An empty string restricts nothing. */
-static bool string_is_new(const void *before, const void *after)
-{
-    const struct bytes text = bytes_str(*(const char *const *)after);
-    return text.n && !bytes_eq(text, bytes_str(*(const char *const *)before));
-}
-
-/* An empty list restricts nothing. */
-static bool list_is_new(const void *before, const void *after)
-{
-    const struct config_list *old = before, *list = after;
-    for (size_t i = 0; i < list->n; i++)
-        if (old->n != list->n || strcmp(old->v[i], list->v[i]) != 0)
-            return true;
-    return false;
-}
-
-static bool ssl_requires_cert(const struct config_ssl *ssl)
-{
-    return (ssl->verify == VERIFY_PEER && ssl->fail_if_no_peer_cert) ||
-           ssl->peer_cert_as_clientid != CERT_NAME_DISABLED;
-}
-
-static bool cert_becomes_required(const void *before, const void *after)
-{
-    return !ssl_requires_cert(before) && ssl_requires_cert(after);
 }
 
 #define IN_LISTENER(field) offsetof(struct config_listener, field), true
@@ -83,35 +31,22 @@ static const struct restriction {
     bool (*is_stricter)(const void *before, const void *after);
     size_t offset;
     bool is_in_listener;
-    uint32_t refuses;  /* bits of enum client_class */
-    const char *limit; /* the key, if only what a client does later shows whether it is affected */
+    const char *limit; /* the key */
 } restrictions[] = {
-    {cert_becomes_required, IN_LISTENER(ssl), CLIENTS_WITHOUT_CERT, NULL},
-    {string_is_new, IN_LISTENER(ssl.cacert), CLIENTS_WITH_CERT, NULL},
-    {string_is_new, IN_LISTENER(ssl.crl), CLIENTS_WITH_CERT, NULL},
-    {switch_goes_on, IN_LISTENER(use_username_as_clientid), CLIENTS_WITHOUT_USERNAME, NULL},
-    {set_shrinks, IN_LISTENER(ssl.versions), CLIENTS_OF_ANY_CLASS, NULL},
-    {list_is_new, IN_LISTENER(ssl.ciphers), CLIENTS_OF_ANY_CLASS, NULL},
-    {list_is_new, IN_LISTENER(access_rules), CLIENTS_OF_ANY_CLASS, NULL},
-    {switch_flips, IN_LISTENER(proxy_protocol), CLIENTS_OF_ANY_CLASS, NULL},
-    {list_is_new, IN_LISTENER(proxy_protocol_trusted), CLIENTS_OF_ANY_CLASS, NULL},
-    {string_is_new, IN_LISTENER(ws.mqtt_path), CLIENTS_OF_ANY_CLASS, NULL},
-    {list_is_new, IN_LISTENER(ws.allowed_origins), CLIENTS_OF_ANY_CLASS, NULL},
-    {switch_goes_on, IN_LISTENER(ws.fail_if_no_subprotocol), CLIENTS_OF_ANY_CLASS, NULL},
-    {number_falls, IN_LISTENER(max_packet_size), 0, "max_packet_size"},
-    {number_falls, IN_LISTENER(ws.max_frame_size), 0, "websocket.max_frame_size"},
-    {number_falls, IN_CONFIG(mqtt.max_qos_allowed), 0, "mqtt.max_qos_allowed"},
-    {number_falls, IN_CONFIG(mqtt.max_clientid_len), 0, "mqtt.max_clientid_len"},
-    {number_falls, IN_CONFIG(mqtt.max_topic_levels), 0, "mqtt.max_topic_levels"},
-    {number_falls, IN_CONFIG(mqtt.max_subscriptions), 0, "mqtt.max_subscriptions"},
-    {number_falls, IN_CONFIG(mqtt.session_expiry_interval_ms), 0, "mqtt.session_expiry_interval"},
-    {number_falls, IN_CONFIG(mqtt.max_session_expiry_interval_ms), 0, "mqtt.max_session_expiry_interval"},
-    {switch_goes_off, IN_CONFIG(mqtt.retain_available), 0, "mqtt.retain_available"},
-    {switch_goes_off, IN_CONFIG(mqtt.wildcard_subscription), 0, "mqtt.wildcard_subscription"},
-    {switch_goes_off, IN_CONFIG(mqtt.shared_subscription), 0, "mqtt.shared_subscription"},
-    {switch_goes_off, IN_CONFIG(mqtt.exclusive_subscription), 0, "mqtt.exclusive_subscription"},
-    {switch_goes_off, IN_CONFIG(retainer.enable), 0, "retainer.enable"},
-    {switch_goes_off, IN_CONFIG(delayed.enable), 0, "delayed.enable"},
+    {number_falls, IN_LISTENER(max_packet_size), "max_packet_size"},
+    {number_falls, IN_LISTENER(ws.max_frame_size), "websocket.max_frame_size"},
+    {number_falls, IN_CONFIG(mqtt.max_qos_allowed), "mqtt.max_qos_allowed"},
+    {number_falls, IN_CONFIG(mqtt.max_clientid_len), "mqtt.max_clientid_len"},
+    {number_falls, IN_CONFIG(mqtt.max_topic_levels), "mqtt.max_topic_levels"},
+    {number_falls, IN_CONFIG(mqtt.max_subscriptions), "mqtt.max_subscriptions"},
+    {number_falls, IN_CONFIG(mqtt.session_expiry_interval_ms), "mqtt.session_expiry_interval"},
+    {number_falls, IN_CONFIG(mqtt.max_session_expiry_interval_ms), "mqtt.max_session_expiry_interval"},
+    {switch_goes_off, IN_CONFIG(mqtt.retain_available), "mqtt.retain_available"},
+    {switch_goes_off, IN_CONFIG(mqtt.wildcard_subscription), "mqtt.wildcard_subscription"},
+    {switch_goes_off, IN_CONFIG(mqtt.shared_subscription), "mqtt.shared_subscription"},
+    {switch_goes_off, IN_CONFIG(mqtt.exclusive_subscription), "mqtt.exclusive_subscription"},
+    {switch_goes_off, IN_CONFIG(retainer.enable), "retainer.enable"},
+    {switch_goes_off, IN_CONFIG(delayed.enable), "delayed.enable"},
 };
 
 static const void *restriction_value(const struct restriction *r, const struct config *conf,
@@ -121,13 +56,6 @@ static const void *restriction_value(const struct restriction *r, const struct c
 }
 
 /* ---- losses ---- */
-
-static bool attrs_change(const struct config_listener *before, const struct config_listener *after)
-{
-    return !bytes_eq(bytes_str(before->client_attrs.list), bytes_str(after->client_attrs.list)) ||
-           !bytes_eq(bytes_str(before->publisher_properties.list),
-                     bytes_str(after->publisher_properties.list));
-}
 
 /* A reload removes, disables and moves only the listeners that are cluster settings, before or after it. */
 static json_t *listener_losses(const struct config *now, const struct config *next,
@@ -139,32 +67,12 @@ static json_t *listener_losses(const struct config *now, const struct config *ne
     const bool is_disabled = is_dynamic && after && before->enable && !after->enable;
     const bool is_moved = is_dynamic && after && strcmp(before->bind_text, after->bind_text) != 0;
     const bool is_stopped = after && !before->is_stopped && after->is_stopped;
-    const uint32_t kept = is_disabled ? 0 : listener_logins(after ? after : before);
     json_t *limits = json_array();
-    uint32_t refuses = 0;
-    for (const struct restriction *r = restrictions; after && r < restrictions + array_len(restrictions);
-         r++) {
-        if (!r->is_stricter(restriction_value(r, now, before), restriction_value(r, next, after)))
-            continue;
-        refuses |= r->refuses;
-        if (r->limit)
+    for (const struct restriction *r = restrictions; after && r < restrictions + array_len(restrictions); r++)
+        if (r->is_stricter(restriction_value(r, now, before), restriction_value(r, next, after)))
             json_push(limits, json_of_str(r->limit));
-    }
-    const bool has_less_capacity = after && after->max_connections < before->max_connections;
-    const bool flips_tenants = after && after->has_tenants != before->has_tenants;
-    const bool remounts = after && after->has_tenants && before->has_tenants &&
-                          strcmp(before->mountpoint_in_force, after->mountpoint_in_force) != 0;
-    return json_pack("{sb sb sb si si so sI so*}", "remounts", remounts, "disconnects",
-                     is_removed || remounts || (after && attrs_change(before, after)), "closes",
-                     is_removed || is_disabled || is_moved || is_stopped, "logins",
-                     (int)(listener_logins(before) & ~kept), "refuses", (int)refuses, "limits", limits,
-                     "capacity", (json_int_t)(has_less_capacity ? after->max_connections : 0), "has_tenants",
-                     flips_tenants ? json_boolean(after->has_tenants) : NULL);
-}
-
-static bool source_has_users(const json_t *record)
-{
-    return record && json_bool(record, "enable", true) && json_bool(record, "authenticate", true);
+    return json_pack("{sb so sb}", "closes", is_removed || is_disabled || is_moved || is_stopped, "limits",
+                     limits, "ends_tenants", after && before->has_tenants && !after->has_tenants);
 }
 
 static bool is_there(const json_t *record)
@@ -278,9 +186,8 @@ static json_t *losses_between(const struct config *now, const struct config *nex
     json_t *listeners = json_object();
     for (const struct config_listener *l = now->listeners; l < now->listeners + now->listeners_n; l++)
         json_put(listeners, l->id, listener_losses(now, next, l));
-    return json_pack("{so so so so so so so so so sb}", "listeners", listeners, "reserved_ids",
-                     ids_reserved(now, next), "histories", histories_changed(now, next), "user_sources",
-                     members_lost(now->user_sources, next->user_sources, source_has_users), "bridges",
+    return json_pack("{so so so so so so so so sb}", "listeners", listeners, "reserved_ids",
+                     ids_reserved(now, next), "histories", histories_changed(now, next), "bridges",
                      members_lost(now->bridges, next->bridges, bridge_is_enabled), "groups",
                      members_lost(now->shared_groups, next->shared_groups, is_there), "discarding_bridges",
                      bridges_discarding(now->bridges, next->bridges, bridge_change_discards), "clean_bridges",
@@ -306,20 +213,28 @@ static json_t *addresses_try(const struct config *now, const struct config *next
     return trials;
 }
 
-json_t *setting_losses(const struct config *now, struct io *io, const char *const *env, const json_t *stored)
+struct config *setting_config_load(const struct config *now, const char *const *env, const json_t *stored,
+                                   const json_t *switches)
 {
     const struct config_source source = {.file = now->file,
                                          .env = env,
                                          .is_root = geteuid() == 0,
                                          .files = CONFIG_FILES_IGNORED,
-                                         .stored = stored};
+                                         .stored = stored,
+                                         .switches = switches};
     struct config_report report;
     config_report_init(&report);
     struct config *next = config_load(&source, &report);
+    config_report_fini(&report);
+    return next;
+}
+
+json_t *setting_losses(const struct config *now, struct io *io, const char *const *env, const json_t *stored)
+{
+    struct config *next = setting_config_load(now, env, stored, NULL);
     json_t *losses = next ? losses_between(now, next) : NULL;
     if (next)
         json_put(losses, "addresses", addresses_try(now, next, io));
     config_free(next);
-    config_report_fini(&report);
     return losses;
 }

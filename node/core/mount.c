@@ -92,11 +92,17 @@ static uint8_t *scratch_get(struct shard *sh)
 struct mount *mount_new(struct shard *sh, const char *template, const struct conn *c, struct bytes client_id,
                         struct bytes username, enum reason *code, const char **why)
 {
-    uint32_t n;
     if (!template || !*template)
         return NULL;
-    const struct expand_names k = {.client = conn_values(c, client_id, username),
-                                   .kinds = PLACEHOLDERS_OF_MOUNTPOINT};
+    const struct client_values client = conn_values(c, client_id, username);
+    return mount_fill(sh, template, &client, code, why);
+}
+
+struct mount *mount_fill(struct shard *sh, const char *template, const struct client_values *client,
+                         enum reason *code, const char **why)
+{
+    uint32_t n;
+    const struct expand_names k = {.client = *client, .kinds = PLACEHOLDERS_OF_MOUNTPOINT};
     if (!names_judge(template, &k.client, code, why))
         return NULL;
     if (!topic_expand(bytes_str(template), &k, scratch_get(sh), &n) || n == EXPAND_BYTES_MAX) {

@@ -30,6 +30,10 @@ struct bytes mount_tenants_root(const char *template);
  * NULL, and *code and *why say why. */
 struct mount *mount_new(struct shard *sh, const char *template, const struct conn *c, struct bytes client_id,
                         struct bytes username, enum reason *code, const char **why);
+/* As mount_new(), for a template that is not empty, and a client without a connection. */
+struct client_values;
+struct mount *mount_fill(struct shard *sh, const char *template, const struct client_values *client,
+                         enum reason *code, const char **why);
 struct mount *mount_of(struct bytes prefix); /* n 0: NULL */
 static inline struct bytes mount_prefix(const struct mount *m)
 {
@@ -40,6 +44,13 @@ static inline struct bytes mount_prefix(const struct mount *m)
 static inline bool mount_is_sys(struct bytes filter)
 {
     return bytes_starts(filter, bytes_str("$SYS")) && (filter.n == 4 || filter.p[4] == '/');
+}
+
+/* Returns true if a client with this mountpoint, which may be NULL, must not see the topic. */
+static inline bool mount_hides(const struct mount *m, const struct settings *node, bool has_tenant,
+                               struct bytes topic)
+{
+    return m && mount_is_sys(topic) && (node->hides_sys || has_tenant);
 }
 
 /* The whole topic or filter: a view that lives until the next call on this shard. What is no filter, and what

@@ -93,10 +93,42 @@ bool access_ip_of(const struct sockaddr_storage *addr, uint8_t ip[16])
 bool access_allows(const struct access *a, const struct sockaddr_storage *addr)
 {
     uint8_t ip[16];
-    if (!a || !access_ip_of(addr, ip))
+    return !a || !access_ip_of(addr, ip) || access_allows_ip(a, ip);
+}
+
+bool access_allows_ip(const struct access *a, const uint8_t ip[16])
+{
+    if (!a)
         return true;
     for (size_t i = 0; i < a->n; i++)
         if (ip_net_has(&a->rules[i].net, ip))
             return a->rules[i].is_allow;
     return a->otherwise;
+}
+
+static bool is_newly_allowed(const struct access *before, const struct access *after, const uint8_t ip[16])
+{
+    return access_allows_ip(after, ip) && !access_allows_ip(before, ip);
+}
+
+/* A verdict changes only at the first address of a network, and behind its last one. */
+static bool widens_at_edge(const struct access *before, const struct access *after,
+                           const struct access *edges)
+{
+    for (size_t i = 0; edges && i < edges->n; i++) {
+        struct ip_net net = edges->rules[i].net;
+        if (is_newly_allowed(before, after, net.ip))
+            return true;
+        for (unsigned bit = net.bits; bit--;)
+            if ((net.ip[bit / 8] ^= (uint8_t)(0x80 >> bit % 8)) & 0x80 >> bit % 8)
+                break;
+        if (is_newly_allowed(before, after, net.ip))
+            return true;
+    }
+    return false;
+}
+
+bool access_widens(const struct access *before, const struct access *after)
+{
+    return widens_at_edge(before, after, before) || widens_at_edge(before, after, after);
 }

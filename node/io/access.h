@@ -28,5 +28,8 @@ struct access *access_new_nets(const char *const *nets, size_t n);
 bool access_ip_of(const struct sockaddr_storage *addr, uint8_t ip[16]);
 /* NULL allows all, and so does an address that is no IP address. */
 bool access_allows(const struct access *a, const struct sockaddr_storage *addr);
+bool access_allows_ip(const struct access *a, const uint8_t ip[16]);
+/* Returns true if `after` allows an address that `before` denies. */
+bool access_widens(const struct access *before, const struct access *after);
 
 #endif

@@ -240,6 +240,17 @@ static uint32_t runs_next(struct runs *r, const struct acl *a, const struct acl_
     }
 }
 
+uint32_t acl_client_rules(const struct acl *a, const struct acl_client *c, const struct acl_rule **out,
+                          uint32_t n_max)
+{
+    struct runs runs;
+    uint32_t n = 0;
+    runs_of(&runs, a, c);
+    for (uint32_t i; n < n_max && (i = runs_next(&runs, a, c)) < a->n;)
+        out[n++] = &a->rules[i];
+    return n;
+}
+
 /* ---- verdicts ------------------------------------------------------------------------------------- */
 
 static bool conditions_hold(const struct acl_rule *r, unsigned request)

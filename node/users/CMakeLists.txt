@@ -17,4 +17,5 @@ covey_module(NAME node_users SOURCES
   switch_table.c
   user_acl.c
   user_list.c
-  user_spool.c)
+  user_spool.c
+  DEPS node_admin_settings)

@@ -13,4 +13,5 @@ covey_module(NAME node_admin_settings SOURCES
   setting_import.c
   setting_status.c
   setting_table.c
-  setting_try.c)
+  setting_try.c
+  DEPS node_admin_cost)

@@ -4,6 +4,7 @@
 #include "node/admin/routes.h"
 #include "node/admin/settings/cost_count.h"
 #include "node/admin/settings/setting_change.h"
+#include "node/admin/settings/setting_cost.h"
 #include "node/admin/settings/setting_file.h"
 #include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_status.h"
@@ -139,23 +140,32 @@ static const struct api_field status_fields[] = {
     {0},
 };
 const struct api_shape setting_status_shape = {"cluster_setting", status_fields, API_CLOSED, API_ANY};
-API_SHAPE(
-    cost_shape, "cluster_setting_cost",
-    API_HAS_WORD("kind", COST_KIND_WORDS,
-                 "What is counted: the nodes on which a listener closes its address, its clients, or the "
-                 "messages that lose their bridge or group, or may be deleted"),
+static const struct api_field cost_fields[] = {
+    API_HAS_WORD("kind", COST_KIND_WORDS "|" ROW_KIND_WORDS, "What is counted: nodes, clients or messages"),
     API_HAS("name", STRING,
-            "Of the listener, the bridge, the group or the history; for clients_limited, of the key"),
-    API_HAS("count", INT, "The sum over all nodes; never 0"), API_HAS("text", STRING, "The same in words"));
+            "The listener, topic, rule, bridge, group or history; for clients_limited, the key"),
+    API_HAS("count", INT, "The sum over all nodes; never 0"),
+    API_HAS("text", STRING, "The same in words"),
+    API_MAY("clients", ARRAY, "The ids of up to 50 of the clients"),
+    API_MAY("action", STRING, "For a topic: publish, subscribe or will"),
+    API_MAY("stranger", STRING, "For strangers_admitted: who gets in, such as anonymous or no_certificate"),
+    API_MAY("topic", STRING, "The filter on which a rule, bridge or history loses its traffic"),
+    {0}};
+const struct api_shape cost_shape = {"cluster_setting_cost", cost_fields, API_CLOSED, API_ANY};
+static const struct api_field cost_sample_fields[] = {
+    API_HAS("judged", INT, "The sessions and retained messages in the sample"),
+    API_HAS("known", INT, "About how many there are"),
+    {0}};
+const struct api_shape cost_sample_shape = {"cost_sample", cost_sample_fields, API_CLOSED, API_ANY};
+static const struct api_field cost_answer_fields[] = {COST_FIELDS, {0}};
+const struct api_shape cost_answer_shape = {"cost_result", cost_answer_fields, API_CLOSED, API_ANY};
 static const struct api_field outcome_fields[] = {
     API_HAS_OF("not_in_force", ARRAY, setting_status_shape,
                "The running nodes that do not follow the change"),
     API_MAY("warning", STRING, "Why the server of a login method or user source has failed its trial"),
-    API_MAY("dry_run", BOOL, "true: nothing has changed, and the following fields are there"),
     API_MAY("is_set", BOOL, "Whether the cluster would have this setting"),
     API_MAY("value", ANY, "The value that it would have, without secrets"),
-    API_MAY_OF("cost", ARRAY, cost_shape, "What the change would cost"),
-    API_MAY("not_counted", ARRAY, "The nodes whose part of the cost is not known"),
+    COST_FIELDS,
     {0}};
 const struct api_shape setting_outcome_shape = {"cluster_setting_result", outcome_fields, API_CLOSED,
                                                 API_ANY};

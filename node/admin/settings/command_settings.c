@@ -75,8 +75,6 @@ void setting_outcome_put(struct call *c, const json_t *answer)
 
 void setting_dry_run_put(struct call *c, const struct api_call *result)
 {
-    const json_t *cost = json_object_get(result->answer, "cost"),
-                 *nodes = json_object_get(result->answer, "not_counted");
     json_t *value = json_object_get(result->answer, "value");
     text_shown(&c->out, bytes_str(c->args[0]));
     text_add(&c->out, value ? " would be " : " would be removed");
@@ -87,16 +85,7 @@ void setting_dry_run_put(struct call *c, const struct api_call *result)
         text_add(&c->out, "\n");
     if (json_str(result->answer, "warning"))
         text_printf(&c->out, SETTING_WARNING "%s\n", json_str(result->answer, "warning"));
-    for (size_t i = 0; i < json_array_size(cost); i++) {
-        text_add(&c->out, SETTING_COST);
-        text_shown(&c->out, json_bytes(json_array_get(cost, i), "text"));
-        text_add(&c->out, "\n");
-    }
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        text_add(&c->out, "Not counted: ");
-        text_shown(&c->out, bytes_str(json_string_value(json_array_get(nodes, i))));
-        text_add(&c->out, "\n");
-    }
+    cost_lines_put(&c->out, result->answer);
 }
 
 /* `tail` follows the key in the route's path. Takes the body. */

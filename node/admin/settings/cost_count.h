@@ -5,28 +5,17 @@
 /* Counts what other cluster settings would cost on this node. admin_conf.settings_losses says what would end,
  * or returns NULL if the node's configuration has an error:
  *
- *     {"listeners": {ID: {"disconnects", "closes", "logins": lost bits of admin_conf.login_methods,
- *                         "refuses": bits of enum client_class, "limits": [each key that gets stricter],
- *                         "capacity": max_connections if it falls, else 0,
- *                         "remounts": its tenants get another mountpoint,
- *                         "has_tenants": the new state, only if it changes}},
+ *     {"listeners": {ID: {"closes", "ends_tenants", "limits": [each key that gets stricter]}},
  *      "discarding_bridges": {NAME: true}, "expiring_groups": {NAME: true}, "orphans_expire_sooner",
  *      "clean_bridges": {NAME: true} of those that get clean_start,
  *      "histories": {"limits": {NAME: {"age_ms", "bytes"}} that are new or lower, "hidden": {NAME: true},
  *                    "open": {NAME: whether that holds for an empty history too}},
  *      "reserved_ids": {"$tenant/" if the node gets tenants, and the id of each new history: true},
- *      "user_sources": {NAME: true}, "bridges": {NAME: true}, "groups": {NAME: true},
+ *      "bridges": {NAME: true}, "groups": {NAME: true},
  *      "addresses": {ID: {"bind": an address that the listener would open, "fault": why it could not}}} */
 
 #include "node/admin/env.h"
 #include "node/admin/kit/json.h"
-
-enum client_class {
-    CLIENTS_WITH_CERT = 1,
-    CLIENTS_WITHOUT_CERT = 2,
-    CLIENTS_WITHOUT_USERNAME = 4,
-    CLIENTS_OF_ANY_CLASS = CLIENTS_WITH_CERT | CLIENTS_WITHOUT_CERT,
-};
 
 enum cost_kind {
     COST_LISTENER_CLOSED,
@@ -56,7 +45,10 @@ const char *cost_kind_name(enum cost_kind kind);
 /* Adds to counts, which are {KIND: {NAME: a number above 0}}. */
 void cost_add(json_t *counts, enum cost_kind kind, struct bytes name, uint64_t n);
 /* Returns the counts for these values (setting_values()), with "addresses" as above, and with
- * "history_topics": {NAME: the topic that this node records}. NULL: this node cannot tell. */
-json_t *cost_count(const struct admin_env *env, const json_t *values);
+ * "history_topics": {NAME: the topic that this node records}. NULL: this node cannot tell. `trial` may be
+ * NULL. */
+json_t *cost_count(const struct admin_env *env, const json_t *values, const json_t *trial);
+/* Adds the rows of a trial (cost/census.h) that have one of these kinds. */
+void cost_trial_add(json_t *counts, const json_t *trial);
 
 #endif

@@ -110,10 +110,10 @@ static void dry_run_answer(struct api_call *c, const struct setting_change *s)
     json_t *value = s->is_set ? setting_section_masked(s->state) : NULL;
     if (s->is_set && !value)
         value = json_of_str(setting_shown(s->state));
-    api_reply(c, 200,
-              json_pack("{s[] ss* sb sb so* so sO}", "not_in_force", "warning", s->warning, "dry_run", true,
-                        "is_set", s->is_set, "value", value, "cost", setting_cost_rows(&s->cost),
-                        "not_counted", s->cost.not_counted));
+    api_reply(
+        c, 200,
+        setting_cost_put(&s->cost, json_pack("{s[] ss* sb sb so*}", "not_in_force", "warning", s->warning,
+                                             "dry_run", true, "is_set", s->is_set, "value", value)));
 }
 
 /* Returns true if the change sets the key with this last part, alone or in a listener's section. */
@@ -199,7 +199,10 @@ static bool setting_change_count(struct api_call *c)
     struct setting_change *s = c->state;
     const bool sets_listener = s->is_set && setting_section_kind(s->key) == SECTION_LISTENER;
     c->is_waiting = !c->api->is_stopping && (is_dry_run(c) || sets_listener || needs_this_release(s)) &&
-                    setting_cost_begin(&s->cost, c, s->key, s->state);
+                    setting_cost_begin(&s->cost, c->api,
+                                       json_pack("{s{sO} sb}", "settings", s->key, s->state, "skips_clients",
+                                                 !is_dry_run(c)),
+                                       setting_cost_wake, c);
     if (!c->is_waiting)
         return setting_change_store(c);
     c->step = setting_change_store;

@@ -3,6 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/fan.h"
+#include "node/admin/kit/text.h"
 #include "node/admin/settings/cost_count.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
@@ -10,23 +11,34 @@
 
 #include <stdlib.h>
 
-static json_t *own_counts(const struct admin_env *env, const char *key, const json_t *state)
+static json_t *own_answer(const struct admin_env *env, const json_t *change)
 {
-    json_t *values = setting_values(env->stored_settings, key, state), *counts = cost_count(env, values);
+    json_t *keys = json_object_get(change, "settings");
+    const bool reloads = json_object_size(keys) || json_object_size(json_object_get(change, "switches"));
+    const bool skips_clients = json_bool(change, "skips_clients", false);
+    if (!env->stored_settings)
+        return json_pack("{sn sn}", "cost", "trial");
+    json_t *values = reloads ? setting_values_with(env->stored_settings, keys) : NULL, *counts = NULL;
+    json_t *trial = skips_clients ? NULL : env->conf.clients_try(env, values, change);
+    if (trial || skips_clients)
+        counts = json_object_size(keys) ? cost_count(env, values, trial) : json_object();
+    if (counts)
+        cost_trial_add(counts, trial);
     json_decref(values);
-    return counts;
+    return json_pack("{so? so?}", "cost", counts, "trial", trial);
 }
 
 bool setting_cost_serve(struct admin_env *env, const struct peer_request *r)
 {
-    const json_t *asked = json_object_get(r->json, "setting_cost");
+    const json_t *one = json_object_get(r->json, "setting_cost");
+    json_t *change = json_incref(json_object_get(r->json, "change_cost"));
     size_t n;
-    if (!json_str(asked, "key"))
+    if (!change && json_str(one, "key"))
+        change = json_pack("{s{sO}}", "settings", json_str(one, "key"), json_object_get(one, "state"));
+    if (!change)
         return false;
-    json_t *counts = env->stored_settings
-                         ? own_counts(env, json_str(asked, "key"), json_object_get(asked, "state"))
-                         : NULL;
-    json_t *answer = json_pack("{so?}", "cost", counts);
+    json_t *answer = own_answer(env, change);
+    json_decref(change);
     char *text = json_text(answer, &n);
     r->done(r->arg, bytes_of(text, n));
     free(text);
@@ -34,10 +46,14 @@ bool setting_cost_serve(struct admin_env *env, const struct peer_request *r)
     return true;
 }
 
-static void part_add(struct setting_cost *cost, const char *node, json_t *counts)
+static void part_add(struct setting_cost *cost, const char *node, const json_t *answer)
 {
+    const json_t *counts = json_object_get(answer, "cost"), *trial = json_object_get(answer, "trial");
     const char *name;
     json_t *n;
+    trial_rows_merge(&cost->rows, json_object_get(trial, "rows"));
+    cost->judged += (uint64_t)json_int(trial, "judged", 0);
+    cost->known += (uint64_t)json_int(trial, "known", 0);
     if (!json_is_object(counts))
         fan_name_put(cost->not_counted, node);
     for (enum cost_kind kind = 0; kind < COST_KINDS; kind++)
@@ -72,32 +88,57 @@ static void on_cost_answer(void *arg, enum err e, struct bytes text)
     struct cost_question *q = arg;
     struct setting_cost *cost = q->cost;
     json_t *answer = e == OK && text.n ? json_loadb((const char *)text.p, text.n, 0, NULL) : NULL;
-    part_add(cost, q->node, json_object_get(answer, "cost"));
+    part_add(cost, q->node, answer);
+    if (e == OK && !json_object_get(answer, "trial"))
+        fan_name_put(cost->too_old, q->node);
     if (e == OK && (!text.n || json_int(answer, "status", 0) == STATUS_UNKNOWN_CALL))
         fan_name_put(cost->older, q->node);
     json_decref(answer);
     free(q->node);
     free(q);
     if (--cost->waiting == 0)
-        api_call_wake(cost->call);
+        cost->done(cost->arg);
 }
 
-bool setting_cost_begin(struct setting_cost *cost, struct api_call *c, const char *key, json_t *state)
+static json_t *cost_request_new(json_t *change)
 {
-    json_t *others = fan_others(c->env), *own = own_counts(c->env, key, state);
-    json_t *request = json_pack("{s{ss sO}}", "setting_cost", "key", key, "state", state);
+    json_t *keys = json_object_get(change, "settings");
+    void *one = json_object_size(keys) == 1 ? json_object_iter(keys) : NULL;
+    return json_pack(
+        "{so so*}", "change_cost", change, "setting_cost",
+        one ? json_pack("{ss sO}", "key", json_object_iter_key(one), "state", json_object_iter_value(one))
+            : NULL);
+}
+
+/* The other nodes are asked first, so that all count at the same time. */
+bool setting_cost_begin(struct setting_cost *cost, struct api *api, json_t *change, void (*done)(void *arg),
+                        void *arg)
+{
+    enum { REQUEST_BYTES_MAX = 32 << 20 };
+    json_t *others = fan_others(api->env), *request = cost_request_new(change);
     size_t n;
     char *text = json_text(request, &n);
-    *cost = (struct setting_cost){
-        c, json_object(), json_array(), json_array(), json_object(), json_object(), .waiting = 1};
-    part_add(cost, api_node_name(c), own);
-    for (size_t i = 0; c->api->peers && i < json_array_size(others); i++) {
+    *cost = (struct setting_cost){.done = done,
+                                  .arg = arg,
+                                  .too_old = json_array(),
+                                  .counts = json_object(),
+                                  .not_counted = json_array(),
+                                  .older = json_array(),
+                                  .addresses = json_object(),
+                                  .history_topics = json_object(),
+                                  .waiting = 1};
+    for (size_t i = 0; api->peers && i < json_array_size(others); i++) {
         struct cost_question *q = mem_alloc(sizeof *q);
         const char *node = json_string_value(json_array_get(others, i));
         *q = (struct cost_question){cost, mem_text(node)};
         cost->waiting++;
-        peers_ask(c->api->peers, node, bytes_of(text, n), PEERS_REPEATABLE, on_cost_answer, q);
+        if (n > REQUEST_BYTES_MAX)
+            on_cost_answer(q, ERR_LIMIT, bytes_of(NULL, 0));
+        else
+            peers_ask(api->peers, node, bytes_of(text, n), PEERS_REPEATABLE, on_cost_answer, q);
     }
+    json_t *own = own_answer(api->env, change);
+    part_add(cost, node_conf(api->env->conf.node)->name, own);
     free(text);
     json_decref(request);
     json_decref(own);
@@ -107,6 +148,8 @@ bool setting_cost_begin(struct setting_cost *cost, struct api_call *c, const cha
 
 void setting_cost_fini(struct setting_cost *cost)
 {
+    trial_rows_fini(&cost->rows);
+    json_decref(cost->too_old);
     json_decref(cost->counts);
     json_decref(cost->not_counted);
     json_decref(cost->older);
@@ -160,7 +203,7 @@ static json_t *cost_text(enum cost_kind kind, const char *name, long long n)
     return json_sprintf("jobs that lose the group %s, and are deleted unless it comes back: %lld", name, n);
 }
 
-json_t *setting_cost_rows(const struct setting_cost *cost)
+static json_t *setting_cost_rows(const struct setting_cost *cost)
 {
     json_t *rows = json_array(), *n;
     const char *name;
@@ -169,4 +212,101 @@ json_t *setting_cost_rows(const struct setting_cost *cost)
             json_push(rows, json_pack("{ss ss sO so}", "kind", cost_kind_name(kind), "name", name, "count", n,
                                       "text", cost_text(kind, name, json_integer_value(n))));
     return rows;
+}
+
+/* The counts have these rows too, but without the ids of their clients. */
+static void counted_clients_name(json_t *rows, const struct trial_rows *found)
+{
+    json_t *named = trial_rows_json(found, 0, ROW_STRANGERS), *from, *to;
+    size_t i, k;
+    json_array_foreach (named, i, from)
+        json_array_foreach (rows, k, to)
+            if (bytes_eq(json_bytes(from, "kind"), json_bytes(to, "kind")) &&
+                bytes_eq(json_bytes(from, "name"), json_bytes(to, "name")))
+                json_object_update_missing(to, from);
+    json_decref(named);
+}
+
+json_t *setting_cost_put(const struct setting_cost *cost, json_t *answer)
+{
+    json_t *rows = setting_cost_rows(cost),
+           *found = trial_rows_json(&cost->rows, ROW_STRANGERS, ROW_LOGIN_UNKNOWN);
+    counted_clients_name(rows, &cost->rows);
+    json_array_extend(rows, found);
+    json_decref(found);
+    json_put(answer, "dry_run", json_true());
+    json_put(answer, "cost", rows);
+    json_put(answer, "not_counted", json_incref(cost->not_counted));
+    if (cost->rows.first[ROW_LOGIN_UNKNOWN] || cost->rows.first[ROW_RIGHTS_UNKNOWN])
+        json_put(answer, "unknown", trial_rows_json(&cost->rows, ROW_LOGIN_UNKNOWN, ROW_KINDS));
+    if (json_array_size(cost->too_old))
+        json_put(answer, "too_old", json_incref(cost->too_old));
+    if (cost->judged < cost->known)
+        json_put(
+            answer, "sample",
+            json_pack("{so so}", "judged", json_of_u64(cost->judged), "known", json_of_u64(cost->known)));
+    return answer;
+}
+
+/* ---- the answer of a dry run ---- */
+
+struct cost_reply {
+    struct setting_cost cost;
+    json_t *answer;
+};
+
+static void cost_reply_free(void *state)
+{
+    struct cost_reply *r = state;
+    setting_cost_fini(&r->cost);
+    json_decref(r->answer);
+    free(r);
+}
+
+static bool cost_reply_step(struct api_call *c)
+{
+    const struct cost_reply *r = c->state;
+    api_reply(c, 200, setting_cost_put(&r->cost, json_incref(r->answer)));
+    return false;
+}
+
+void setting_cost_wake(void *call)
+{
+    api_call_wake(call);
+}
+
+void cost_reply(struct api_call *c, json_t *change, json_t *answer)
+{
+    if (c->state)
+        c->state_free(c->state);
+    struct cost_reply *r = c->state = mem_alloc(sizeof *r);
+    c->state_free = cost_reply_free;
+    r->answer = answer;
+    c->is_waiting = setting_cost_begin(&r->cost, c->api, change, setting_cost_wake, c);
+    c->step = c->is_waiting ? cost_reply_step : NULL;
+    if (!c->is_waiting)
+        cost_reply_step(c);
+}
+
+/* Each item is a row or a string. */
+static void cost_items_put(struct text *out, const char *prefix, const json_t *items)
+{
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        const json_t *item = json_array_get(items, i);
+        text_add(out, prefix);
+        text_shown(out, json_is_string(item) ? bytes_str(json_string_value(item)) : json_bytes(item, "text"));
+        text_add(out, "\n");
+    }
+}
+
+void cost_lines_put(struct text *out, const json_t *answer)
+{
+    const json_t *sample = json_object_get(answer, "sample");
+    cost_items_put(out, SETTING_COST_UNKNOWN, json_object_get(answer, "unknown"));
+    if (sample)
+        text_printf(out, SETTING_COST_UNKNOWN "the counts are those of a sample, %lld of about %lld\n",
+                    (long long)json_int(sample, "judged", 0), (long long)json_int(sample, "known", 0));
+    cost_items_put(out, SETTING_COST, json_object_get(answer, "cost"));
+    cost_items_put(out, "Too old to try its clients: ", json_object_get(answer, "too_old"));
+    cost_items_put(out, "Not counted: ", json_object_get(answer, "not_counted"));
 }

@@ -122,14 +122,25 @@ json_t *setting_values_of(json_t *states)
 
 json_t *setting_values(const struct setting_table *t, const char *key, const json_t *state)
 {
-    json_t *states = setting_states(t);
-    if (key && setting_is_set(state))
-        json_put(states, key, json_deep_copy(state));
-    else if (key)
-        json_object_del(states, key);
-    json_t *values = setting_values_of(states), *defaults = setting_defaults(t);
-    if (key)
+    json_t *keys =
+        key ? json_pack("{so}", key, state ? json_deep_copy(state) : json_pack("{sb}", "unset", true)) : NULL;
+    json_t *values = setting_values_with(t, keys);
+    json_decref(keys);
+    return values;
+}
+
+json_t *setting_values_with(const struct setting_table *t, json_t *keys)
+{
+    json_t *states = setting_states(t), *defaults = setting_defaults(t), *state;
+    const char *key;
+    json_object_foreach (keys, key, state) {
+        if (setting_is_set(state))
+            json_put(states, key, json_incref(state));
+        else
+            json_object_del(states, key);
         default_note(defaults, key, state);
+    }
+    json_t *values = setting_values_of(states);
     if (json_object_size(defaults))
         json_put(values, SETTING_DEFAULTS, json_incref(defaults));
     json_decref(defaults);

@@ -33,6 +33,7 @@ struct config_source {
     size_t pins_n;
     /* The cluster settings, see config_stored.h. NULL: those of the file in the data directory. */
     const struct json_t *stored;
+    const struct json_t *switches; /* {NAME: is on} of those that differ from their file; may be NULL */
     const char *tried_key;  /* one of them that counts over file and environment, so that it is checked */
     bool is_all_or_nothing; /* one that cannot be used is an error */
     bool may_be_new_member; /* with clustering on, a node without a store has yet to get them */

@@ -6,6 +6,7 @@
 #include "node/app/machine/cpus.h"
 #include "node/app/machine/memory_limit.h"
 #include "node/io/sources/source_conf.h"
+#include "node/tables/json_fields.h"
 #include "node/users/switch_file.h"
 #include "proto/base/check.h"
 
@@ -252,7 +253,7 @@ static void switches_resolve(struct config_build *b)
     bool is_on[SWITCHES];
     switch_file_read(b->conf->node.data_dir, is_on);
     for (enum device_switch s = 0; s < SWITCHES; s++)
-        if (is_on[s] && given[s] == CONFIG_AUTO)
+        if (json_bool(b->source->switches, switch_name(s), is_on[s]) && given[s] == CONFIG_AUTO)
             config_build_set(b, CONFIG_FROM_ENV, SWITCH_ORIGIN, switch_key(s), "true");
 }
 

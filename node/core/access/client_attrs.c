@@ -63,7 +63,7 @@ bool session_attrs_are_outdated(const struct session *s)
     return s->ident->credential.has_old_attrs || (l ? attr_templates_digest(l) : 0) != s->ident->attrs_digest;
 }
 
-static bool listener_is_outdated(const struct settings *old, const struct settings *node)
+bool listener_is_outdated(const struct settings *old, const struct settings *node)
 {
     const struct settings *now = listener_named(node, bytes_str(old->listener));
     return now && now != old &&

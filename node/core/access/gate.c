@@ -29,17 +29,6 @@ enum {
     ROUND_MAX = UINT8_MAX >> ROUND_SHIFT
 };
 
-/* A verdict that is remembered. */
-struct gate_slot {
-    uint64_t ident; /* 0: empty */
-    uint64_t hash;
-    uint64_t until_ms;
-    char *topic;
-    uint32_t topic_n;
-    uint8_t kind; /* see gate_kind() */
-    struct verdict verdict;
-};
-
 /* There is nothing but clients' own rules, and the server. */
 static void stand_in_set(struct gate *g)
 {

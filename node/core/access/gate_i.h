@@ -25,6 +25,32 @@ struct verdict {
     bool is_open; /* no rule fits: a server may be asked, else this holds */
 };
 
+/* A verdict that is remembered. */
+struct gate_slot {
+    uint64_t ident; /* 0: empty */
+    uint64_t hash;
+    uint64_t until_ms;
+    char *topic;
+    uint32_t topic_n;
+    uint8_t kind; /* see gate_kind() */
+    struct verdict verdict;
+};
+
+/* The ACL of a node, in force or as a change would leave it. */
+struct gate_rules {
+    const struct acl *acl;
+    bool is_stand_in; /* as in struct gate */
+    bool has_server;
+    bool lets_unmatched; /* settings.acl_lets_unmatched */
+};
+/* The verdicts of a client's own entries, which may be NULL, and of that ACL. *is_whole: see acl_on_filter().
+ */
+struct verdict gate_rules_on_topic(struct gate_rules rules, const struct acl_client *c, const struct acl *own,
+                                   unsigned request, struct bytes topic);
+struct verdict gate_rules_on_filter(struct gate_rules rules, const struct acl_client *c,
+                                    const struct acl *own, unsigned request, struct bytes filter,
+                                    bool *is_whole);
+
 /* The key of a cached verdict: a request of acl.h, with QoS and retain where they matter.
  */
 static inline uint8_t gate_kind(const struct gate *g, enum acl_action action, unsigned qos, bool retain)
@@ -51,6 +77,7 @@ struct verdict gate_peek(struct shard *sh, struct session *s, uint8_t kind, uint
 void gate_owner_note(struct shard *sh, const struct acl *own);
 /* What rules look at, of a session and of a client that is not yet let in; address is for what is in it. */
 struct acl_client gate_client(struct shard *sh, struct session *s);
+struct acl_client gate_client_stored(const struct session *s); /* makes no identity */
 struct acl_client gate_client_of_connect(const struct conn *c, struct bytes client_id, struct bytes username,
                                          uint8_t address[ACL_ADDRESS_N]);
 /* What the rules say of a session, not remembered ones; filter: without $share. */

@@ -148,6 +148,14 @@ struct acl_client gate_client(struct shard *sh, struct session *s)
         ident_set(
             s, &(struct record_identity){.is_superuser = s->is_history || client_id_is_bridge(session_id(s))},
             NULL);
+    return gate_client_stored(s);
+}
+
+struct acl_client gate_client_stored(const struct session *s)
+{
+    if (!s->ident)
+        return (struct acl_client){
+            .client_id = session_id(s), .username = bytes_str(s->username), .is_partial = true};
     return (struct acl_client){
         .client_id = session_id(s),
         .username = bytes_str(s->username),
@@ -162,16 +170,20 @@ struct acl_client gate_client(struct shard *sh, struct session *s)
 
 /* ---- whose rules ---------------------------------------------------------------------------------- */
 
-/* rule: of the file, or of what stands in for it; own: the client's, of which none fits. */
-static struct verdict verdict_of_file(const struct shard *sh, const struct acl *own, uint32_t rule)
+static struct gate_rules rules_in_force(const struct shard *sh)
 {
     const struct gate *g = &sh->gate;
-    bool follows_settings = g->is_stand_in && (own || g->asks.ops);
+    return (struct gate_rules){g->acl, g->is_stand_in, g->asks.ops != NULL, sh->settings->acl_lets_unmatched};
+}
+
+/* rule: of the file, or of what stands in for it; own: the client's, of which none fits. */
+static struct verdict verdict_of_file(struct gate_rules rules, const struct acl *own, uint32_t rule)
+{
+    bool follows_settings = rules.is_stand_in && (own || rules.has_server);
     return (struct verdict){.rule = rule,
                             .by = VERDICT_FILE,
-                            .allows = follows_settings ? sh->settings->acl_lets_unmatched
-                                                       : acl_allows(g->acl, rule),
-                            .is_open = rule == acl_rules(g->acl)};
+                            .allows = follows_settings ? rules.lets_unmatched : acl_allows(rules.acl, rule),
+                            .is_open = rule == acl_rules(rules.acl)};
 }
 
 static struct verdict verdict_of_own(const struct acl *own, uint32_t rule)
@@ -187,39 +199,39 @@ static bool own_comes_first(const struct acl *own, uint32_t rule)
     return own && acl_decides(own, rule) && !acl_yields_to_file(own, rule);
 }
 
-static struct verdict verdict_after_file(const struct shard *sh, const struct acl *own, uint32_t own_rule,
+static struct verdict verdict_after_file(struct gate_rules rules, const struct acl *own, uint32_t own_rule,
                                          uint32_t file_rule)
 {
-    const struct verdict v = verdict_of_file(sh, own, file_rule);
+    const struct verdict v = verdict_of_file(rules, own, file_rule);
     return v.is_open && own && acl_decides(own, own_rule) ? verdict_of_own(own, own_rule) : v;
 }
 
-static struct verdict judge_topic(const struct shard *sh, const struct acl_client *c, const struct acl *own,
-                                  unsigned request, struct bytes topic)
+struct verdict gate_rules_on_topic(struct gate_rules rules, const struct acl_client *c, const struct acl *own,
+                                   unsigned request, struct bytes topic)
 {
     const uint32_t rule = unlikely(own != NULL) ? acl_on_topic(own, c, request, topic) : 0;
     if (own_comes_first(own, rule))
         return verdict_of_own(own, rule);
-    return verdict_after_file(sh, own, rule, acl_on_topic(sh->gate.acl, c, request, topic));
+    return verdict_after_file(rules, own, rule, acl_on_topic(rules.acl, c, request, topic));
 }
 
-/* *is_whole as of acl_on_filter(). */
-static struct verdict judge_filter(const struct shard *sh, const struct acl_client *c, const struct acl *own,
-                                   unsigned request, struct bytes filter, bool *is_whole)
+struct verdict gate_rules_on_filter(struct gate_rules rules, const struct acl_client *c,
+                                    const struct acl *own, unsigned request, struct bytes filter,
+                                    bool *is_whole)
 {
     bool is_whole_of_file;
     const uint32_t rule = own ? acl_on_subscribe(own, c, request, filter, is_whole) : 0;
     if (own_comes_first(own, rule))
         return verdict_of_own(own, rule);
-    const uint32_t file_rule = acl_on_subscribe(sh->gate.acl, c, request, filter, &is_whole_of_file);
+    const uint32_t file_rule = acl_on_subscribe(rules.acl, c, request, filter, &is_whole_of_file);
     *is_whole &= is_whole_of_file;
-    return verdict_after_file(sh, own, rule, file_rule);
+    return verdict_after_file(rules, own, rule, file_rule);
 }
 
 /* It goes by the session's mountpoint, so it also holds while the client is offline, and at a new leader. */
 static bool is_hidden(const struct shard *sh, const struct session *s, struct bytes topic)
 {
-    return s->mount && mount_is_sys(topic) && (sh->settings->hides_sys || s->has_tenant);
+    return mount_hides(s->mount, sh->settings, s->has_tenant, topic);
 }
 
 struct verdict gate_judge_topic(struct shard *sh, struct session *s, unsigned request, struct bytes topic)
@@ -229,7 +241,9 @@ struct verdict gate_judge_topic(struct shard *sh, struct session *s, unsigned re
         return (struct verdict){.by = VERDICT_HIDDEN};
     if (gate_ident_lacks_user(s->ident))
         return (struct verdict){.by = VERDICT_NO_USER};
-    return s->ident->is_superuser ? of_superuser : judge_topic(sh, &c, s->ident->own, request, topic);
+    return s->ident->is_superuser
+               ? of_superuser
+               : gate_rules_on_topic(rules_in_force(sh), &c, s->ident->own, request, topic);
 }
 
 struct verdict gate_judge_by_last_rights(struct shard *sh, struct session *s, struct bytes topic)
@@ -237,7 +251,9 @@ struct verdict gate_judge_by_last_rights(struct shard *sh, struct session *s, st
     const struct acl_client c = gate_client(sh, s);
     if (is_hidden(sh, s, topic))
         return (struct verdict){.by = VERDICT_HIDDEN};
-    return s->ident->is_superuser ? of_superuser : judge_topic(sh, &c, s->ident->own, ACL_SUBSCRIBE, topic);
+    return s->ident->is_superuser
+               ? of_superuser
+               : gate_rules_on_topic(rules_in_force(sh), &c, s->ident->own, ACL_SUBSCRIBE, topic);
 }
 
 /* A tunnel may outlast the deletion for a moment, but its edge has closed the connection. */
@@ -259,8 +275,9 @@ struct verdict gate_judge_filter(struct shard *sh, struct session *s, unsigned r
         return (struct verdict){.by = VERDICT_HIDDEN};
     if (gate_ident_lacks_user(s->ident))
         return (struct verdict){.by = VERDICT_NO_USER};
-    return s->ident->is_superuser ? of_superuser
-                                  : judge_filter(sh, &c, s->ident->own, request, filter, is_whole);
+    return s->ident->is_superuser
+               ? of_superuser
+               : gate_rules_on_filter(rules_in_force(sh), &c, s->ident->own, request, filter, is_whole);
 }
 
 uint64_t gate_digest(const struct shard *sh, bool with_sources)
@@ -346,5 +363,6 @@ struct verdict gate_judge_will(const struct conn *c, struct bytes client_id, str
     if (!sh->gate.acl || c->is_superuser)
         return of_superuser;
     struct acl_client who = gate_client_of_connect(c, client_id, username, address);
-    return judge_topic(sh, &who, conn_extra(c)->acl, request, delayed_topic(topic, own_time_clock(sh)));
+    return gate_rules_on_topic(rules_in_force(sh), &who, conn_extra(c)->acl, request,
+                               delayed_topic(topic, own_time_clock(sh)));
 }

@@ -84,11 +84,10 @@ static void count_asked(struct shard *sh, const struct vet_answer *a)
         sh->counters.v[C_AUTH_HTTP_ALLOW + a->asked - HOOK_SAID_ALLOW]++;
 }
 
-/* Nobody knows the client: the answer becomes one that is final. */
-static void answer_nobody(const struct conn *c, const struct connect *k, struct vet_answer *a)
+void vet_answer_nobody(const struct settings *set, bool is_relayed, const struct connect *k,
+                       struct vet_answer *a)
 {
-    const struct settings *set = c->settings;
-    bool is_too_far = set->anonymous_is_near && c->is_relayed;
+    bool is_too_far = set->anonymous_is_near && is_relayed;
     if (set->vet.n > a->idle && (k->has_username || k->has_password)) {
         a->verdict = VET_REFUSE;
         a->code = RC_BAD_USER_NAME_OR_PASSWORD;
@@ -216,7 +215,7 @@ static void attrs_admit(struct conn *c, const struct connect *k, struct vet_answ
 bool vet_take(struct conn *c, struct connect *k, uint8_t *body, uint32_t n, struct vet_answer *a)
 {
     if (a->verdict == VET_NEXT)
-        answer_nobody(c, k, a);
+        vet_answer_nobody(c->settings, c->is_relayed, k, a);
     if (!a->has_source_rights)
         a->credential.has_token_acl = a->acl != NULL;
     if (unlikely(may_have_source_rights(c)) && a->verdict != VET_REFUSE && !a->has_source_rights &&

@@ -68,6 +68,9 @@ struct vet_answer {
 };
 /* Drops what is the receiver's. */
 void vet_answer_fini(struct vet_answer *a);
+/* No method knows the client. Makes the answer a refusal, unless the listener admits it as anonymous. */
+void vet_answer_nobody(const struct settings *set, bool is_relayed, const struct connect *k,
+                       struct vet_answer *a);
 /* Returns the attributes of a client that this answer admits, from malloc(), or NULL. Any thread. */
 char *vet_attrs_new(const struct vet_ask *q, const struct vet_answer *a);
 

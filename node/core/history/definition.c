@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/history/definition.h"
 
+#include "proto/topic/intersect.h"
 #include "proto/topic/topic.h"
 
 const struct history_definition *history_definition_find(const struct settings *set, struct bytes name)
@@ -34,30 +35,12 @@ const struct history_definition *history_definition_choose(const struct settings
     return best;
 }
 
-/* Whether a topic matches both filters. */
-static bool filters_overlap(struct bytes a, struct bytes b)
-{
-    const struct bytes hash = bytes_str("#"), plus = bytes_str("+");
-    if (bytes_starts(a, bytes_str("$")) != bytes_starts(b, bytes_str("$")))
-        return false;
-    for (uint32_t a_at = 0, b_at = 0;;) {
-        struct bytes x, y;
-        const bool has_x = topic_level_next(a, &a_at, &x), has_y = topic_level_next(b, &b_at, &y);
-        if ((has_x && bytes_eq(x, hash)) || (has_y && bytes_eq(y, hash)))
-            return true;
-        if (!has_x || !has_y)
-            return has_x == has_y;
-        if (!bytes_eq(x, plus) && !bytes_eq(y, plus) && !bytes_eq(x, y))
-            return false;
-    }
-}
-
 bool history_definition_hides(const struct history_definition *added, const struct history_definition *old)
 {
     const struct bytes topic = bytes_str(added->topic), old_topic = bytes_str(old->topic);
     return topic_filter_covers(old_topic, topic) ||
            (strcmp(added->name, old->name) < 0 && !topic_filter_covers(topic, old_topic) &&
-            filters_overlap(topic, old_topic));
+            topic_filters_intersect(topic, old_topic, NULL));
 }
 
 bool history_definition_has_reader(const struct history_definition *d, const char *username)
@@ -71,7 +54,8 @@ bool history_definition_has_reader(const struct history_definition *d, const cha
 bool history_definition_exposes(const struct history_definition *d, const struct history_definition *other)
 {
     const struct bytes topic = bytes_str(d->topic), other_topic = bytes_str(other->topic);
-    if (!other->readers || !filters_overlap(topic, other_topic) || topic_filter_covers(other_topic, topic))
+    if (!other->readers || !topic_filters_intersect(topic, other_topic, NULL) ||
+        topic_filter_covers(other_topic, topic))
         return false;
     for (uint32_t i = 0; i < d->readers_n; i++)
         if (!history_definition_has_reader(other, d->readers[i]))

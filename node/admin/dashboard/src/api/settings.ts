@@ -13,6 +13,7 @@ export interface Cost {
   name: string;
   count: number;
   text: string;
+  clients?: string[]; // the first 50
 }
 export interface Outcome {
   not_in_force: SettingStatus[];
@@ -22,7 +23,10 @@ export interface Preview extends Outcome {
   is_set: boolean;
   value?: SettingValue;
   cost: Cost[];
+  unknown?: Cost[];
   not_counted: string[];
+  too_old?: string[];
+  sample?: { judged: number; known: number };
 }
 
 function send<T>(key: string, change: Change, dry_run?: true): Promise<T> {

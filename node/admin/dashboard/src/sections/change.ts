@@ -21,7 +21,12 @@ export interface Wording {
 const known = (key: string): boolean => i18n.global.te(key);
 const paragraph = (text: string): VNode => h("p", plain(text));
 const list = (lines: string[], name: string): VNode[] => (lines.length ? [h("ul", { class: name, "data-test": name }, lines.map((line) => h("li", plain(line))))] : []);
-const costText = (c: Cost): string => (known(`cost.kind.${c.kind}`) ? t(`cost.kind.${c.kind}`, { name: c.name, n: count(c.count) }) : said(c.text));
+const sentence = (text: string): string => (i18n.global.locale.value.startsWith("zh") ? `${text}\u3002` : `${text.charAt(0).toUpperCase()}${text.slice(1)}.`);
+const costText = (c: Cost): string => (known(`cost.kind.${c.kind}`) ? t(`cost.kind.${c.kind}`, { name: c.name, n: count(c.count) }) : sentence(said(c.text)));
+const clientsOf = ({ clients, count: n }: Cost): VNode[] =>
+  clients ? [h("details", [h("summary", t("cost.clients")), plain(clients.join(", ") + (clients.length === 50 && n > 50 ? ", \u2026" : ""))])] : [];
+const costList = (lead: string, rows: Cost[], name: string): VNode[] =>
+  rows.length ? [paragraph(lead), h("ul", { class: "cost", "data-test": name }, rows.map((c) => h("li", [h("span", plain(costText(c))), ...clientsOf(c)])))] : [];
 const valueText = (value: unknown): string => (typeof value !== "string" ? JSON.stringify(value) : value.includes("-----BEGIN") ? "PEM" : value || '""');
 
 function fieldText([path, now, then]: [string, unknown, unknown]): string {
@@ -42,13 +47,15 @@ function undoText(name: string, { is_set, value = "" }: Preview, stored: object 
 }
 
 export async function isWanted(name: string, { verb }: Pick<Change, "verb">, preview: Preview, question?: string, stored?: object): Promise<boolean> {
-  const { cost, warning, not_counted } = preview;
+  const { cost, warning, not_counted, unknown = [], too_old, sample } = preview;
   const parts = [
     ...(question ? [paragraph(question)] : []), ...(verb === "undo" ? undoText(name, preview, stored) : []),
     ...(warning ? [paragraph(t("settings.trialFailed")), paragraph(said(warning))] : []),
-    ...(cost.length ? [paragraph(t("cost.lead")), ...list(cost.map(costText), "cost")] : []),
+    ...costList(t("cost.lead"), cost, "cost"), ...costList(t("cost.unknown"), unknown, "cost-unknown"),
+    ...(sample ? [paragraph(t("cost.sample", { judged: count(sample.judged), known: count(sample.known) }))] : []),
   ];
   if (!parts.length) return true;
+  if (too_old) parts.push(paragraph(t("cost.tooOld", { nodes: too_old.join(", ") })));
   if (not_counted.length) parts.push(paragraph(t("cost.notCounted", { nodes: not_counted.join(", ") })));
   return ElMessageBox.confirm(h("div", { class: "change-question" }, parts), plain(name), {
     confirmButtonText: t(verb === "unset" && question ? "section.delete" : `cost.button.${verb}`),
