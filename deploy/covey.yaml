@@ -38,9 +38,9 @@ node:
   # Example: 500us
   #gather_interval: 200us
 
-  # Large packets share a part of this memory, and at 90 % of it the node takes neither them nor new
-  # connections; auto is what the process may use, and 0 is no limit. Lower it when other programs
-  # need the memory.
+  # Packets and queues share this memory, and near its end the node slows clients down or refuses
+  # them; auto is what the process may use, and 0 is no limit. Lower it when other programs need the
+  # memory.
   # Value: a size from 0B to 64TB, or auto
   # Example: 4GB
   #memory_limit: auto

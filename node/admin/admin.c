@@ -102,7 +102,7 @@ static enum err admin_open(struct admin *a)
     a->env.timeline = timeline_new(a->env.conf.data_dir, node->name, node->version, a->env.conf.log);
     a->env.herald = herald_new(&a->env);
     a->watch = watch_new(&a->env);
-    a->heap_trimmer = heap_trimmer_new(a->env.base);
+    a->heap_trimmer = heap_trimmer_new(a->env.base, node_memory(a->env.conf.node));
     modules_ready(&a->env);
     if (a->env.conf.is_conf_stale)
         admin_reload(&a->env);

@@ -143,6 +143,9 @@ covey_library(NAME node_core SOURCES
   publish.c
   publish_out.c
   publisher.c
+  memory/pressure.c
+  memory/queue_memory.c
+  memory/queue_walks.c
   queue/alarms.c
   queue/budget.c
   queue/id_wait.c

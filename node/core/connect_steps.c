@@ -11,6 +11,7 @@
 #include "node/core/access/tenant.h"
 #include "node/core/access/verifier.h"
 #include "node/core/conn_i.h"
+#include "node/core/memory/pressure.h"
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/publication.h"
 #include "node/core/roam/claim.h"
@@ -106,6 +107,8 @@ static bool connect_begin(struct conn *c, struct connect *k, uint8_t *body, uint
     if (unlikely(c->shard->overload.level != LOAD_NORMAL))
         return connect_refuse(c, RC_SERVER_BUSY,
                               "This node has more to do than it can: try again later, or another one");
+    if (!memory_admits_connect(c->shard, n))
+        return connect_refuse(c, RC_SERVER_BUSY, "The node has no memory for this packet");
     enum reason code = connect_judge(c, k, &text);
     return code == RC_SUCCESS ? login_begin(c, k, body, n) : connect_refuse(c, code, text);
 }

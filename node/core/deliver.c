@@ -3,6 +3,7 @@
 
 #include "node/core/access/gate.h"
 #include "node/core/history/recording.h"
+#include "node/core/memory/pressure.h"
 #include "node/core/session/qos0_wait.h"
 #include "node/core/queue/long_queue.h"
 #include "node/core/retain/delayed_pace.h"
@@ -59,7 +60,9 @@ static bool queue_refuses(struct publication *p, struct session *s, unsigned qos
         return false;
     const struct settings *set = s->shard->settings;
     if (unlikely(deliver_exceeds(s->q, p, long_queue_len_min(set), (set->queue_bytes_max + 1) / 2) ||
-                 client_id_is_bridge(session_id(s))) &&
+                 client_id_is_bridge(session_id(s)) ||
+                 (memory_has_reached(s->shard, MEMORY_HALF) &&
+                  deliver_lacks_memory(s, s->q->queued_bytes + deliver_queued_size(p), qos))) &&
         deliver_limits_refuse(p, s, qos))
         return true;
     return POINT_IS_ON(s->shard, enqueue) && deliver_features_refuse(p, s, deliver_queued_size(p));
@@ -79,7 +82,8 @@ static bool can_send_now(const struct session *s, const struct publication *p)
     const struct sendq *q = s->q;
     return s->conn && q->sent == q->next && q->inflight < s->inflight_max &&
            (!(p->hold | s->conn->out_held | s->conn->awaits_commit) || !session_is_persistent(s)) &&
-           q->next - sendq_low(q) < UINT16_MAX && conn_has_room(s->conn);
+           q->next - sendq_low(q) < UINT16_MAX && conn_has_room(s->conn) &&
+           memory_admits_inflight(s, p->m.payload.n);
 }
 
 /* The next leader could not send again what this one had not committed, and QoS 2 must not get another id. */

@@ -57,6 +57,8 @@ bool deliver_queue_is_full(const struct session *s, const struct publication *p)
 void deliver_refuse_full(struct publication *p, struct session *s);
 /* Whether that queue would take no message with QoS 1 if it had this length and size. */
 bool deliver_queue_is_full_at(const struct session *s, uint64_t len, uint64_t bytes);
+/* Whether the memory is too short for that queue to grow to this size by a message with this QoS. */
+bool deliver_lacks_memory(const struct session *s, uint64_t bytes, unsigned qos);
 /* Judges p, with this QoS, for the queue of a bridge or a long one (queue/long_queue.h). True: the queue is
  * full, and the drop is counted. */
 bool deliver_limits_refuse(struct publication *p, struct session *s, unsigned qos);

@@ -6,6 +6,7 @@
 #include "node/core/access/late.h"
 #include "node/core/access/review_denial.h"
 #include "node/core/access/ruling.h"
+#include "node/core/memory/pressure.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
 #include "node/core/clock/own_time.h"
@@ -363,7 +364,8 @@ static inline __attribute__((always_inline)) bool publish_take(struct conn *c, c
         pub.ruling = (uint8_t)a->ruling;
     }
     bool go_on = true;
-    if (p->m.qos == 0 && unlikely(sh->overload.level == LOAD_CRITICAL)) {
+    if (p->m.qos == 0 &&
+        unlikely(sh->overload.level == LOAD_CRITICAL || memory_has_reached(sh, MEMORY_EXHAUSTED))) {
         COUNT(sh, DROPPED_OVERLOAD);
         note_conn(c, JOURNAL_OVERLOAD, p->m.topic, 0, NULL);
     } else if (p->m.qos == 0) {

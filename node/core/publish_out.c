@@ -2,12 +2,14 @@
 #include "node/core/publish_out.h"
 
 #include "node/core/conn_i.h"
+#include "node/core/memory/pressure.h"
 #include "node/core/partition/tunnel/tunnel_out.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
 #include "node/core/publication.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
+#include "node/kit/memory_budget.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -23,19 +25,26 @@ enum {
     OUT_UNBLOCKED_FACTOR = 16, /* a turn's worth before the socket has even been asked */
 };
 
+static bool out_is_over_budget(const struct conn *c)
+{
+    return c->shard->outpool.bytes > memory_budget_of_worker(OUT_BUDGET);
+}
+
 bool conn_has_room_beyond(const struct conn *c)
 {
     uint64_t n = outbuf_bytes(&c->out);
     uint64_t max = c->settings->outbuf_bytes_max;
+    if (!memory_admits(c->shard, n))
+        return false;
     if (!c->write_blocked)
         return n < max * OUT_UNBLOCKED_FACTOR;
-    return c->shard->outpool.bytes > OUT_BUDGET ? false : n < max;
+    return !out_is_over_budget(c) && n < max;
 }
 
 bool conn_has_room_for(const struct conn *c, uint32_t payload_n)
 {
     const uint64_t n = outbuf_bytes(&c->out);
-    if (c->shard->outpool.bytes > OUT_BUDGET)
+    if (out_is_over_budget(c) || !memory_admits(c->shard, n))
         return false;
     /* A blocked reader has copies of the small payloads, and references to the large ones. */
     if (payload_n < OUTBUF_REF_MIN)

@@ -7,6 +7,7 @@
 
 #include "node/core/access/state.h"
 #include "node/core/counters.h"
+#include "node/core/memory/state.h"
 #include "node/core/node.h"
 #include "node/core/overload.h"
 #include "node/core/points.h"
@@ -157,6 +158,7 @@ struct shard {
     struct bridge_queues bridge_queues;
     struct long_queues long_queues;
     struct queue_alarms queue_alarms;
+    struct memory_walks memory_walks;
     struct list frames; /* that are being filled in this turn, see partition/message.h */
     struct bans bans;
     struct ban_changes ban_changes;
@@ -182,6 +184,7 @@ struct node {
     struct node_conf conf;
     const struct settings *settings; /* of the admin thread, which changes it */
     struct routes *routes;
+    struct memory_use memory;
     struct shard *shards[NODE_SHARDS_MAX];
     uint64_t retained_given[NODE_SHARDS_MAX];   /* retained changes put into a shard's batches, atomic */
     uint64_t retained_done[NODE_SHARDS_MAX];    /* of those, stored or failed, atomic */

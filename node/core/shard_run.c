@@ -6,6 +6,7 @@
 #include "node/core/access/tenant.h"
 #include "node/core/history/histories.h"
 #include "node/core/history/serve.h"
+#include "node/core/memory/queue_memory.h"
 #include "node/core/roam/inquiry.h"
 #include "node/core/roam/leader_notice.h"
 #include "node/core/roam/missed_will.h"
@@ -258,6 +259,7 @@ void shard_tick(struct shard *sh)
         groups_tick(sh);
     histories_tick(sh);
     long_queues_tick(sh);
+    queue_memory_tick(sh);
     pace_tick(sh);
     outpool_tick(&sh->outpool);
     TELL(sh, tick, 0);

@@ -160,7 +160,7 @@ static void admit(struct acceptor *a, int fd, const struct sockaddr_storage *add
         refuse(a, fd, access_allows(lc->access, addr) ? IO_REFUSED_PROXY : IO_REFUSED_ADDRESS);
         return;
     }
-    if (unlikely(a->worker->is_critical || a->worker->io->memory.level == MEMORY_FULL)) {
+    if (unlikely(a->worker->is_critical || a->worker->io->memory.use->level == MEMORY_EXHAUSTED)) {
         refuse(a, fd, IO_REFUSED_OVERLOAD);
         return;
     }

@@ -3,6 +3,7 @@
 
 #include "node/io/tls/certs.h"
 #include "node/io/io_private.h"
+#include "node/kit/memory_budget.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -61,8 +62,9 @@ enum err io_new(struct io **out, const struct io_conf *conf)
     io->defers_accept = conf->defers_accept;
     io->log = conf->log;
     io->node = conf->node;
-    memory_gauge_init(&io->memory, conf->memory_limit);
+    memory_gauge_init(&io->memory, node_memory(conf->node), conf->memory_limit);
     io->workers_n = node_conf(conf->node)->shards;
+    memory_budgets_scale(conf->memory_limit, io->workers_n);
     pthread_mutex_init(&io->listener_lock, NULL);
     pthread_mutex_init(&io->idle_lock, NULL);
     pthread_cond_init(&io->idle_cond, NULL);
@@ -106,11 +108,6 @@ void io_look_by(struct io *io, bool (*look)(void *ctx, struct shard *sh), void *
 bool io_watch(struct io *io, uint32_t worker, int fd)
 {
     return sockets_wake_by(&io->workers[worker].sockets, fd, SOCKETS_EDGE);
-}
-
-const struct memory_gauge *io_memory(const struct io *io)
-{
-    return &io->memory;
 }
 
 uint32_t io_workers(const struct io *io)
@@ -241,6 +238,7 @@ bool io_defers_accept(const struct io *io)
 void io_accept_begin(struct io *io)
 {
     memory_gauge_calibrate(&io->memory);
+    memory_budgets_scale(io->memory.use->limit_bytes, io->workers_n);
     io->defers_accept = false;
 }
 

@@ -49,7 +49,6 @@ void io_close(struct io *io, uint32_t deadline_ms);
 void io_stop(struct io *io, uint32_t deadline_ms);
 void io_free(struct io *io); /* after io_stop(); NULL is fine */
 
-const struct memory_gauge *io_memory(const struct io *io);
 uint32_t io_workers(const struct io *io);
 /* Turns of its loop since it started: grows with each tick of a timer at least, unless the worker is stuck.
  */

@@ -82,7 +82,7 @@ void ioconn_read(struct ioconn *ic);
 void ioconn_on_dirty(struct conn *c);
 /* It may go on reading, and does so in this turn if its again list is still to be worked off. */
 void ioconn_on_resumed(struct conn *c);
-/* Its large packet has waited for memory, and may be read on. */
+/* Its packet has waited for memory, and may be read on. */
 void ioconn_on_admitted(struct conn *c);
 /* It was on the again list. */
 void ioconn_on_again(struct ioconn *ic);

@@ -25,8 +25,10 @@ static struct uploader uploader_of(struct ioconn *ic)
 
 static bool tail_admit(struct ioconn *ic)
 {
-    return likely(!ic->tail) ||
-           upload_admit(&ic->worker->uploads, uploader_of(ic), ic->tail->n, ic->tail->need);
+    struct uploads *uploads = &ic->worker->uploads;
+
+    return likely(!ic->tail && !uploads->is_throttling) ||
+           upload_admit(uploads, uploader_of(ic), ioconn_tail_n(ic), ic->tail ? ic->tail->need : 0);
 }
 
 void ioconn_on_admitted(struct conn *c)
@@ -39,7 +41,10 @@ void ioconn_on_admitted(struct conn *c)
 void ioconn_feed(struct ioconn *ic, uint8_t *p, size_t n)
 {
     struct conn *c = &ic->u.core;
-    const size_t first_bytes = unlikely(n >= UPLOAD_BEGUN_BYTES) ? conn_need(p, FIXED_HEADER_BYTES_MAX) : 0;
+    const size_t first_bytes =
+        unlikely(n >= ic->worker->uploads.counted_bytes_min && n >= FIXED_HEADER_BYTES_MAX)
+            ? conn_need(p, FIXED_HEADER_BYTES_MAX)
+            : 0;
     size_t used = ioconn_feed_input(ic, p, n), need;
 
     if (c->state == CONN_CLOSING) {

@@ -145,7 +145,7 @@ ssize_t ioconn_gather(struct ioconn *ic, uint8_t **p, size_t *n)
         if (had)
             memcpy(*p, t->bytes, had);
         if (unlikely(w->uploads.is_scarce))
-            room = PACED_READ_MAX;
+            room = w->uploads.is_throttling ? had + UPLOAD_THROTTLED_BYTES : PACED_READ_MAX;
         bool is_paced = unlikely(ic->state == IOCONN_CORE && ic->u.core.pace != NULL);
         r = transport_recv(ic->transport, ic->fd, &w->env, *p + had, is_paced ? PACED_READ_MAX : room - had);
         *n = had + (size_t)(r > 0 ? r : 0);

@@ -40,6 +40,7 @@ void worker_begin_turn(struct worker *w)
     shard_set_time(w->shard, w->now_ms, own_ms_at(w->now_ms));
     w->gather.turn_us = clock_us(CLOCK_MONOTONIC);
     worker_times_begin(w);
+    memory_gauge_poll(&w->io->memory, w->now_ms);
 }
 
 void worker_again(struct worker *w, struct ioconn *ic)
@@ -128,10 +129,6 @@ static void worker_cut_late(struct worker *w)
 static void worker_tick(struct worker *w)
 {
     w->tick_due = false;
-    if (w->number == 0 && worker_is_past(w, w->memory_ms)) {
-        w->memory_ms = (uint32_t)w->now_ms + WORKER_MEMORY_MS;
-        memory_gauge_measure(&w->io->memory);
-    }
     uploads_tick(&w->uploads, w->now_ms);
     if (shard_settings(w->shard)->overload.is_on) {
         worker_note_load(w);
@@ -327,7 +324,6 @@ static void *worker_main(void *arg)
     rcu_register_thread();
     worker_begin_turn(w);
     w->tick_ms = w->now_ms;
-    w->memory_ms = (uint32_t)w->now_ms;
     worker_mail(w); /* what is to hold for the first client, too */
     for (;;) {
         const int phase = atomic_load_explicit(&w->phase, memory_order_acquire);

@@ -34,7 +34,6 @@ enum {
     WORKER_CLOSING_MS = 5000,                 /* for the last bytes to be taken */
     WORKER_LINGER_MS = 2000,                  /* for the peer to end after us */
     WORKER_FAULT_LOG_MS = 1000,               /* between two lines about one kind of fault */
-    WORKER_MEMORY_MS = 500,                   /* between two looks at how much memory there is */
     WORKER_CERTS_MS = 2000,                   /* between two looks at certificate files */
     WORKER_LINGER_STOP_MS = 500,              /* the same when everything ends */
 };
@@ -93,7 +92,6 @@ struct worker {
     bool is_critical;                    /* see node/core/overload.h */
     uint64_t tick_ms;                    /* of the last tick */
     bool is_idle;                        /* told to whoever stops us */
-    uint32_t memory_ms;                  /* when worker 0 looks at the memory again */
     uint32_t certs_ms;                   /* when worker 0 looks at certificate files again */
     uint32_t fault_ms[TRANSPORT_FAULTS]; /* when the next one of a kind is logged */
     bool fault_told[TRANSPORT_FAULTS];

@@ -10,7 +10,7 @@ void worker_note_load(struct worker *w)
     struct overload load;
 
     w->tick_ms = w->now_ms;
-    shard_note_load(w->shard, lag_ms, w->io->memory.used_bytes);
+    shard_note_load(w->shard, lag_ms, w->io->memory.use->used_bytes);
     shard_load(w->shard, &load);
     w->is_critical = load.level == LOAD_CRITICAL;
 }

@@ -4,6 +4,7 @@ covey_library(NAME node_kit SOURCES
   hlc.c
   ip_net.c
   merge.c
+  memory_budget.c
   outbuf.c
   pattern.c
   pidset.c

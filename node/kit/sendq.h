@@ -31,7 +31,7 @@ enum slot_state {
 };
 
 struct slot {
-    struct msg *msg;         /* NULL: sent to a session that does not outlive its connection, or released */
+    struct msg *msg;         /* NULL: on disk only, released, or sent to a clean session */
     struct pending *pending; /* who waits for it to be stored or acknowledged */
     union {
         uint32_t one;
@@ -100,6 +100,8 @@ struct sendq {
     uint64_t reserved;          /* durable bound of sequence numbers */
     uint64_t began;             /* `next` when the queue was made or loaded */
     uint64_t load_at;           /* chunks from here on were not read back yet */
+    uint64_t unloaded_end;      /* from here on no message has left the window, see queue_unload() */
+    uint64_t failed_end;        /* below: the store may lack a message, because a batch has failed */
     uint64_t next_at_last_look; /* see shard_seal_is_overdue() and queue_has_overdue() */
     struct chunk *chunks;       /* known to be in the store, ascending */
     uint32_t chunks_n;
@@ -116,6 +118,7 @@ struct sendq {
     bool must_store;    /* a message cannot wait for its acknowledgement, see queue_may_wait() */
     bool is_damaged;    /* some of it could not be read back */
     bool is_waited_for; /* others hold back until there is room, see delayed.h */
+    bool awaits_memory; /* see queue_may_load() */
     uint32_t
         id_due_s; /* monotonic: the end of the wait for a packet id, see queue/id_wait.h; 0: none waits */
 };
@@ -201,6 +204,12 @@ static inline struct slot *sendq_find(const struct sendq *q, uint64_t seq)
 static inline bool sendq_has_disk_part(const struct sendq *q)
 {
     return q->tail.first > q->win.end;
+}
+/* Whether the message, which waits, has to be read from the store before it can be sent. */
+static inline bool sendq_is_on_disk(const struct sendq *q, uint64_t seq)
+{
+    const struct slot *slot = sendq_find(q, seq);
+    return !slot || (!slot->msg && (slot->state == SLOT_READY || slot->state == SLOT_RESEND));
 }
 /* Is there something to send, in memory or on disk? */
 static inline bool sendq_is_waiting(const struct sendq *q)

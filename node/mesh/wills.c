@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/session/will.h"
 
+#include "node/core/memory/state.h"
 #include "node/kit/ptrtab.h"
 #include "node/kit/wheel.h"
 #include "node/mesh/mesh_i.h"
@@ -24,6 +25,7 @@ enum {
     GRACE_MS = 1000, /* after a death: until all have told what they hold */
     AGAIN_MS = 200,
     STEP_MAX = 500, /* published in one tick */
+    LARGE_WILL_BYTES = 8 << 10,
     BYTES_MAX = 256 << 20,
 };
 
@@ -146,11 +148,12 @@ static void await_return(struct mesh *m, struct kept *k)
 static bool has_room(struct mesh *m, uint32_t n)
 {
     struct wills *w = m->wills;
-    if (w->bytes + n <= BYTES_MAX)
+    if (w->bytes + n <= BYTES_MAX &&
+        node_memory(m->node)->level < (n > LARGE_WILL_BYTES ? MEMORY_FULL : MEMORY_EXHAUSTED))
         return true;
     if (!w->is_full)
         LOG(m->conf.log, LOG_WARNING, "cluster wills of other nodes take %u MB: more are not kept",
-            BYTES_MAX >> 20);
+            (unsigned)(w->bytes >> 20));
     w->is_full = true;
     return false;
 }

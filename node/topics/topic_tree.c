@@ -2,6 +2,7 @@
 #include "node/topics/topic_tree.h"
 
 #include "node/admin/kit/ask.h"
+#include "node/kit/memory_budget.h"
 #include "node/topics/module.h"
 #include "node/core/clock/own_time.h"
 #include "node/watch/topic_tally.h"
@@ -24,7 +25,7 @@ enum creation { ONLY_FIND, MAY_CREATE };
 
 static bool bytes_take(struct topic_tree *t, size_t n)
 {
-    const bool has_room = t->bytes + n + OVERHEAD_BYTES <= TOPIC_TREE_BYTES_MAX;
+    const bool has_room = t->bytes + n + OVERHEAD_BYTES <= memory_budget(TOPIC_TREE_BYTES_MAX);
     t->bytes += has_room ? n + OVERHEAD_BYTES : 0;
     t->is_incomplete |= !has_room;
     return has_room;

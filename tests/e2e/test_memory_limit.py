@@ -48,28 +48,43 @@ class DataLimit(Case):
         upload_together([self.connected(node, timeout=WAIT) for _ in range(40)], bytes(8 * MB))
         self.assertLess(memory_kb(node, "VmHWM") << 10, 128 * MB)
 
-    def test_a_full_node_refuses_and_recovers(self) -> None:
+    def test_queues_of_stuck_readers_leave_room_for_others(self) -> None:
         node = self.limited()
-        publisher, bystander, *readers = (self.connected(node, timeout=WAIT) for _ in range(10))
+        publisher, *readers = (self.connected(node, timeout=WAIT) for _ in range(17))
         for reader in readers:
             reader.subscribe(reader.id, 1)
+        reasons = {publisher.publish(reader.id, bytes(32_000), 1, expect=(0, 0x97)).reason for _ in range(520) for reader in readers}
+        self.assertEqual(reasons, {0, 0x97})
+        newcomer = self.connected(node, timeout=WAIT)
+        newcomer.subscribe("report", 1)
+        publisher.publish("report", b"small", 1)
+        newcomer.recv_publish("report")
 
-        def fill() -> None:
-            for number in range(80):
-                publisher.publish(readers[number % len(readers)].id, bytes(4 * MB), 1)
-
-        with ThreadPoolExecutor(1) as pool:
-            filling = pool.submit(fill)
-            until(lambda: filling.done() or ALARM in node.ask("alarms"), WAIT, node.log)
-            self.assertFalse(filling.done(), node.log())
+        def refuses_with_an_alarm() -> bool:
             with node.client() as client:
-                client.expect_closed(timeout=WAIT)
-            bystander.publish("report", b"small", 1)
-            for reader in readers:
-                reader.close()
-            filling.result()
+                client.connect(will=wire.Will("gone", bytes(65_000)), expect=0x89)
+            return ALARM in node.ask("alarms")
+
+        until(refuses_with_an_alarm, WAIT, node.log)
+        for reader in readers:
+            reader.close()
         until(lambda: ALARM not in node.ask("alarms"), WAIT, node.log)
-        self.connected(node)
+
+    def test_an_image_for_each_offline_device_waits_on_disk(self) -> None:
+        node = self.limited()
+        publisher, names = self.connected(node, timeout=WAIT), [f"{number:04}" for number in range(64)]
+
+        def device(name: str) -> Raw:
+            return self.connected(node, client_id=name, clean=False, props=[(wire.SESSION_EXPIRY, 3600)], timeout=WAIT)
+
+        for name in names:
+            client = device(name)
+            client.subscribe(name, 1)
+            client.disconnect()
+            publisher.publish(name, name.encode() * MB, 1)
+        devices = [device(name) for name in names]
+        with ThreadPoolExecutor(len(devices)) as pool:
+            self.assertTrue(all(pool.map(lambda client: client.recv_publish().payload == client.id.encode() * MB, devices)))
 
 
 class Turns(Case):

@@ -115,8 +115,8 @@ const struct alarm_help health_alarms[] = {
             "Disk and process",
             "memory_nearly_full",
             LEVEL_WARNING,
-            "The node has reached 90 % of node.memory_limit. Until it is below 85 %, it closes new "
-            "connections, and packets above 32 KB wait.",
+            "The node is so near to node.memory_limit that large packets wait, or long queues of clean "
+            "sessions drop messages. At 95 % it closes new connections.",
             "Run `covey ctl memory`. Disconnect clients with long queues, give the node more memory and "
             "restart it, or add nodes.",
         },

@@ -12,8 +12,9 @@
 #include "node/admin/replica/table_list.h"
 #include "node/admin/timeline/timeline.h"
 #include "node/core/access/bans_change.h"
-#include "node/io/memory/memory_gauge.h"
+#include "node/core/memory/state.h"
 #include "node/tables/legacy.h"
+#include "proto/base/clock.h"
 
 extern const struct api_route api_routes_nodes[], api_routes_stats[], api_routes_alarms[],
     api_routes_health[], api_routes_timeline[];
@@ -143,8 +144,8 @@ static void process_look(struct admin_env *env, uint64_t wall_ms)
 
 static void memory_alarm_check(struct admin_env *env, uint64_t wall_ms)
 {
-    const struct memory_gauge *g = io_memory(env->conf.io);
-    if (g->level == MEMORY_FULL)
+    const struct memory_use *g = node_memory(env->conf.node);
+    if (clock_ms(CLOCK_MONOTONIC_COARSE) < g->alarm_until_ms)
         alarm_on(&env->alarms, wall_ms, &health_alarms[ALARM_MEMORY_NEARLY_FULL], NULL,
                  "%llu of at most %llu MB of memory are used", (unsigned long long)(g->used_bytes >> 20),
                  (unsigned long long)(g->limit_bytes >> 20));

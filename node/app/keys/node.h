@@ -21,7 +21,7 @@
         "a busy worker waits this long before it reads its connections again, which saves processor time; a worker with little to do answers at once", \
         "Set it to 0 for the lowest latency under load. Raise it to save more processor time.", "500us"),    \
     KEY("node.memory_limit", SIZE, AUTO, node.memory_limit, "auto", 0, 64 * TB, NULL,                        \
-        "large packets share a part of this memory, and at 90 % of it the node takes neither them nor new connections; auto is what the process may use, and 0 is no limit", \
+        "packets and queues share this memory, and near its end the node slows clients down or refuses them; auto is what the process may use, and 0 is no limit", \
         "Lower it when other programs need the memory.", "4GB"),                                             \
     KEY("node.ctl_socket", PATH, AUTO, node.ctl_socket, "auto", 0, 0, NULL,                                  \
         "Unix socket through which covey ctl reaches the node; auto is ctl.sock in node.data_dir",           \

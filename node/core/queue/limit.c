@@ -2,6 +2,7 @@
 /* The functions of deliver.h that decide whether a queue takes one more message, and count a drop. */
 #include "node/core/deliver.h"
 
+#include "node/core/memory/pressure.h"
 #include "node/core/note.h"
 #include "node/core/queue/alarms.h"
 #include "node/core/queue/long_queue.h"
@@ -9,6 +10,13 @@
 #include "node/core/session/persist.h"
 
 enum { QUEUE_DROP_ALARM_MS = 60000 };
+
+bool deliver_lacks_memory(const struct session *s, uint64_t bytes, unsigned qos)
+{
+    if (!session_is_persistent(s))
+        return !memory_admits(s->shard, bytes);
+    return !qos && !memory_admits(s->shard, bytes - s->q->queued_bytes + s->q->transient_bytes);
+}
 
 /* The limit that the queue would exceed at this length and size. Nobody was promised a message with QoS 0,
  * and it would wait in memory. So it makes no queue long. */
@@ -21,6 +29,8 @@ static enum queue_limit limit_at(const struct session *s, const struct long_queu
     const uint32_t len_max = is_bridge ? set->bridge_queue_len_max : set->queue_len_max;
     if (bytes_max && bytes > bytes_max)
         return QUEUE_LIMIT_BYTES;
+    if (deliver_lacks_memory(s, bytes, qos))
+        return QUEUE_LIMIT_MEMORY;
     if (!len_max || len <= len_max)
         return QUEUE_LIMIT_NONE;
     if (is_bridge || !qos || !set->is_queue_len_soft)

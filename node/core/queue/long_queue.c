@@ -98,6 +98,12 @@ static enum queue_claim claim_of(const struct session *s, const struct long_queu
     return is_taking ? QUEUE_CLAIM_TAKING : QUEUE_CLAIM_IDLE;
 }
 
+bool queue_is_stuck(const struct session *s)
+{
+    const struct long_queue l = long_queue_of(s);
+    return claim_of(s, &l) == QUEUE_CLAIM_IDLE;
+}
+
 static enum queue_limit limit_of_pool(enum queue_pool pool)
 {
     return pool == QUEUE_POOL_MEMORY ? QUEUE_LIMIT_MEMORY : QUEUE_LIMIT_STORE;

@@ -27,6 +27,8 @@ static inline uint32_t long_queue_len_min(const struct settings *set)
 
 /* The session must have a queue, here and below. l is from long_queue_watch(). */
 bool long_queue_is_active(const struct session *s, const struct long_queue *l);
+/* Whether the client, which is connected, has taken no message for half a minute. */
+bool queue_is_stuck(const struct session *s);
 /* The limit that keeps the queue from this size and this length, which is above the default one. watched is
  * from long_queue_watch(), or NULL. */
 enum queue_limit long_queue_limit_at(const struct session *s, const struct long_queue *watched, uint64_t len,

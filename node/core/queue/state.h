@@ -33,7 +33,7 @@ enum queue_limit {
     QUEUE_LIMIT_NONE,
     QUEUE_LIMIT_LEN,
     QUEUE_LIMIT_BYTES,
-    QUEUE_LIMIT_MEMORY, /* the budget of that pool */
+    QUEUE_LIMIT_MEMORY, /* the budget of that pool, or the node's memory */
     QUEUE_LIMIT_STORE,  /* the budget of one of the two stores */
 };
 

@@ -6,6 +6,7 @@
 #include "node/core/publish_out.h"
 #include "node/core/retain/replay_i.h"
 #include "node/core/session/qos0_wait.h"
+#include "node/kit/memory_budget.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
@@ -139,7 +140,7 @@ static void behind_forward(struct replay *r, struct behind *m)
 static void behind_queue_trim(struct replay *r)
 {
     struct session *s = r->items.session;
-    const uint64_t bytes_max = s->shard->replays.behind_bytes > BEHIND_SHARD_BYTES_MAX
+    const uint64_t bytes_max = s->shard->replays.behind_bytes > memory_budget(BEHIND_SHARD_BYTES_MAX)
                                    ? OUT_FLOOR
                                    : r->conn->settings->outbuf_bytes_max;
     while (r->behind_bytes > bytes_max && r->behind_queue.next != r->behind_queue.prev) {
@@ -177,7 +178,7 @@ static bool behind_has_room(const struct replay *r, const struct publication *p,
     struct session *s = r->items.session;
     const uint64_t bytes = r->behind_bytes + deliver_queued_size(p);
     return bytes <= r->conn->settings->outbuf_bytes_max / 2 &&
-           s->shard->replays.behind_bytes < BEHIND_SHARD_BYTES_MAX &&
+           s->shard->replays.behind_bytes < memory_budget(BEHIND_SHARD_BYTES_MAX) &&
            !(s->partition && session_partition(s)->handover.stage >= HANDOVER_RESIGNING) &&
            (!(how->qos || r->behind_acked_n) || replay_queue_takes(s, r->behind_acked_n + 1, bytes));
 }

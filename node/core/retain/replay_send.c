@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/deliver.h"
+#include "node/core/memory/queue_memory.h"
 #include "node/core/partition/state.h"
 #include "node/core/publish_out.h"
 #include "node/core/retain/replay_i.h"
@@ -137,7 +138,7 @@ static bool paced_send(void *ctx, struct subscription *sub, struct bytes record)
     struct publication p;
     if (!replay_read(sub, record, &p))
         return true;
-    if (x->has_backlog || !has_room(sub, &p))
+    if (x->has_backlog || !has_room(sub, &p) || !queue_may_load_retained(sub->session, record.n))
         return false;
     retained_send(x->replay, sub, &p);
     x->has_sent = true;

@@ -8,6 +8,7 @@
 #include "node/core/roam/peer_query.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
+#include "node/kit/memory_budget.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
@@ -70,7 +71,7 @@ void missed_will_forget(struct shard *sh, struct bytes client_id)
 
 static bool missed_wills_are_full(const struct shard *sh)
 {
-    return sh->missed_wills.bytes > MISSED_WILLS_BYTES_MAX / sh->node->conf.shards;
+    return sh->missed_wills.bytes > memory_budget(MISSED_WILLS_BYTES_MAX) / sh->node->conf.shards;
 }
 
 void missed_will_begin(const struct session *s)

@@ -12,6 +12,7 @@
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
+#include "node/kit/memory_budget.h"
 #include "proto/base/mem.h"
 #include "storage/walk.h"
 
@@ -100,11 +101,11 @@ void notices_fini(struct shard *sh)
 bool notices_make_room(struct shard *sh, struct notices *all,
                        void (*drop)(struct shard *sh, struct peer_query *q))
 {
-    while (all->bytes > NOTICES_BYTES_MAX / sh->node->conf.shards) {
+    while (all->bytes > memory_budget(NOTICES_BYTES_MAX) / sh->node->conf.shards) {
         struct list *oldest = list_is_empty(&all->queries.unsent) ? &all->queries.sent : &all->queries.unsent;
         if (!all->was_full)
             LOG(sh->node->conf.log, LOG_WARNING, "cluster notices of wills dropped worker=%u max_mb=%d",
-                sh->number, NOTICES_BYTES_MAX >> 20);
+                sh->number, (int)(memory_budget(NOTICES_BYTES_MAX) >> 20));
         all->was_full = true;
         if (list_is_empty(oldest))
             return false;

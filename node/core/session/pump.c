@@ -2,6 +2,7 @@
 #include "node/core/access/gate.h"
 #include "node/core/backlog/backlog.h"
 #include "node/core/history/reader_deliver.h"
+#include "node/core/memory/queue_memory.h"
 #include "node/core/retain/retained.h"
 #include "node/core/session/qos0_wait.h"
 #include "node/core/deliver.h"
@@ -123,7 +124,8 @@ static bool queue_send(struct session *s)
             return true;
         if (unlikely(s->conn->replay != NULL))
             replay_on_queue_step(s->conn);
-        if (unlikely(seq >= q->win.end) && s->conn->is_tunnel && !payload_budget_admits_next(s->conn, q))
+        if (unlikely(sendq_is_on_disk(q, seq)) &&
+            ((s->conn->is_tunnel && !payload_budget_admits_next(s->conn, q)) || !queue_may_load(s)))
             return false;
         if (unlikely(sendq_has_disk_part(q)) && q->win.first == q->win.end) {
             if (!queue_refill(s))
@@ -153,6 +155,8 @@ static bool queue_send(struct session *s)
             persist_reserve(s);
             return true;
         }
+        if (!memory_admits_inflight(s, slot->msg->payload_n))
+            return false;
         if (s->conn->is_tunnel && unlikely(slot->msg->payload_n >= OUTBUF_REF_MIN) &&
             !payload_budget_admits_next(s->conn, q))
             return false;

@@ -4,6 +4,7 @@
 #include "node/core/backlog/backlog.h"
 #include "node/core/deliver.h"
 #include "node/core/history/recording.h"
+#include "node/core/memory/queue_memory.h"
 #include "node/core/note.h"
 #include "node/core/partition/gather.h"
 #include "node/core/session/blobs.h"
@@ -158,7 +159,7 @@ void queue_on_stored(struct session *s, const struct sealed *sealed)
     if (unlikely(s->is_history))
         history_on_stored(s, sealed->to);
     /* What is stored and not near its turn need not stay in memory. */
-    if (!sendq_has_disk_part(q))
+    if (!sendq_has_disk_part(q) && (q->load_at >= q->unloaded_end || sendq_low(q) >= q->unloaded_end))
         q->load_at = chunk_first_of(q, q->win.end);
     while (q->tail.first < q->tail.end && q->tail.first < sealed->to) {
         struct slot *slot = ring_at(&q->tail, q->tail.first++);
@@ -178,12 +179,15 @@ void queue_on_stored(struct session *s, const struct sealed *sealed)
         q->chunks_n--;
     if (s->conn || s->is_backlog)
         session_pump(s);
+    queue_unload(s, sealed->from, sealed->to);
 }
 
 void queue_on_store_failed(struct session *s, const struct sealed *sealed)
 {
     struct sendq *q = s->q;
     s->state_dirty = 1;
+    if (q)
+        q->failed_end = q->next;
     if (s->conn)
         qos0_wait_end(s->conn);
     for (uint64_t i = sealed->from; q && i < sealed->to; i++) {

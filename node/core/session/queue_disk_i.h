@@ -16,6 +16,11 @@ static inline struct bytes queue_key(uint8_t buf[KEY_N], const struct session *s
     return bytes_of(buf, KEY_N);
 }
 
+static inline bool is_chunk_of(const struct session *s, struct bytes key)
+{
+    return key.n == KEY_N && be64_get(key.p) == s->number;
+}
+
 static inline void chunk_add(struct sendq *q, uint64_t first, uint64_t last)
 {
     q->chunks = mem_room(q->chunks, q->chunks_n, &q->chunks_cap, sizeof *q->chunks);

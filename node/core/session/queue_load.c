@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/session/queue_disk_i.h"
 
+#include "node/core/memory/queue_memory.h"
 #include "node/core/note.h"
 #include "node/core/partition/state.h"
 #include "node/core/session/blobs.h"
@@ -119,11 +120,6 @@ static enum err chunk_seek(struct session *s, struct bytes *key, struct bytes *v
     return ERR_NOTFOUND;
 }
 
-static bool is_chunk_of(const struct session *s, struct bytes key)
-{
-    return key.n == KEY_N && be64_get(key.p) == s->number;
-}
-
 /* Moves the empty window forward to seq. */
 static void window_move(struct sendq *q, uint64_t seq)
 {
@@ -151,6 +147,8 @@ static enum chunk_result chunk_load(struct session *s, enum gap_treatment gap)
     if ((e == OK || e == ERR_CORRUPT) && is_chunk_of(s, key) && be64_get(key.p + 8) < s->q->tail.first) {
         const uint64_t first = be64_get(key.p + 8);
         result = CHUNK_LOADED;
+        if (e == OK)
+            queue_load_count(s, value);
         if (gap == GAP_IS_SKIPPED)
             window_move(s->q, first);
         if (first > s->q->win.end + GAP_STEP)

@@ -6,7 +6,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-enum { MEMORY_LOW_PERCENT = 75, MEMORY_RELIEVED_PERCENT = 85, MEMORY_FULL_PERCENT = 90 };
+enum { GAUGE_INTERVAL_MS = 10 };
 enum { STATM_RESIDENT = 1, STATM_FILES = 2, STATM_DATA = 5, STATM_COLUMNS = 6 };
 
 struct statm {
@@ -26,10 +26,10 @@ static struct statm statm_read(int fd)
                           v[STATM_DATA]};
 }
 
-void memory_gauge_init(struct memory_gauge *g, uint64_t limit_bytes)
+void memory_gauge_init(struct memory_gauge *g, struct memory_use *use, uint64_t limit_bytes)
 {
-    *g = (struct memory_gauge){.statm_fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC),
-                               .limit_bytes = limit_bytes};
+    *g = (struct memory_gauge){.statm_fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC), .use = use};
+    use->limit_bytes = limit_bytes;
 }
 
 void memory_gauge_fini(struct memory_gauge *g)
@@ -47,18 +47,19 @@ void memory_gauge_calibrate(struct memory_gauge *g)
         data.rlim_cur <= now.data_bytes)
         return;
     const uint64_t reachable = data.rlim_cur - now.data_bytes + now.anonymous_bytes;
-    if (reachable < g->limit_bytes)
-        g->limit_bytes = reachable;
+    if (reachable < g->use->limit_bytes)
+        g->use->limit_bytes = reachable;
 }
 
 void memory_gauge_measure(struct memory_gauge *g)
 {
-    const uint64_t used = statm_read(g->statm_fd).anonymous_bytes, limit = g->limit_bytes;
-    const uint64_t percent = limit ? used * 100 / limit : 0;
+    memory_use_set(g->use, statm_read(g->statm_fd).anonymous_bytes);
+}
 
-    g->used_bytes = used;
-    if (percent >= (g->level == MEMORY_FULL ? MEMORY_RELIEVED_PERCENT : MEMORY_FULL_PERCENT))
-        g->level = MEMORY_FULL;
-    else
-        g->level = percent >= MEMORY_LOW_PERCENT ? MEMORY_LOW : MEMORY_AMPLE;
+void memory_gauge_poll(struct memory_gauge *g, uint64_t now_ms)
+{
+    if (now_ms < g->due_ms)
+        return;
+    g->due_ms = now_ms + GAUGE_INTERVAL_MS;
+    memory_gauge_measure(g);
 }

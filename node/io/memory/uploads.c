@@ -10,6 +10,10 @@
 enum {
     UPLOAD_RESERVED_PARTS = 8, /* reservations get one of so many parts of the memory */
     UPLOAD_UNACKED_PARTS = 64, /* unacknowledged packets get less, because links, logs and stores copy them */
+    UPLOAD_OVERDUE_PARTS = 16, /* for those that are older than UPLOAD_UNACKED_TICKS */
+    UPLOAD_SMALL_PARTS = 64,
+    UPLOAD_COUNTED_BYTES = 1024,  /* a shorter input is not counted while memory is ample */
+    UPLOAD_PASSES_A_TURN = 16,    /* while the budget has room */
     UPLOAD_RESERVATIONS_MIN = 2,  /* whatever their size, so that one slow client holds up nobody */
     UPLOAD_PROGRESS_BYTES = 4096, /* a client has stalled if it sends less within UPLOAD_STALL_TICKS */
     UPLOAD_STALL_TICKS = 5000 / WHEEL_TICK_MS,
@@ -20,21 +24,24 @@ enum {
 
 struct upload {
     struct uploader who;
-    struct list wait_link; /* in uploads.queued or uploads.paused */
+    struct list wait_link; /* in uploads.queued, uploads.paused or uploads.throttled */
     struct list unacked_link;
-    uint64_t unacked_bytes;
-    uint32_t packet_bytes; /* of the last complete packet */
-    uint32_t n, need;      /* as last given to upload_admit() */
+    uint64_t unacked_bytes, overdue_bytes, small_bytes; /* its parts of the sums in struct uploads */
+    uint32_t packet_bytes;                              /* of the last complete large packet */
+    uint32_t small_packet_bytes;                        /* of the largest small one */
+    uint32_t n, need;                                   /* as last given to upload_admit() */
     uint32_t reserved_bytes;
     uint32_t progress_bytes; /* of the packet, when stall_ticks was 0 */
     uint32_t stall_ticks, wait_ticks, unacked_ticks;
+    bool is_throttled;
+    bool has_pass; /* it may finish one packet although the worker throttles */
 };
 
 /* ---- budgets ---- */
 
 static uint64_t memory_part(const struct uploads *s, unsigned parts)
 {
-    const uint64_t limit = s->memory->limit_bytes;
+    const uint64_t limit = s->memory->use->limit_bytes;
     return limit ? limit / parts / s->workers_n : UINT64_MAX;
 }
 
@@ -45,22 +52,29 @@ uint64_t uploads_budget(const struct uploads *s)
 
 static bool uploads_await_acks(const struct uploads *s)
 {
-    return s->unacked_bytes > memory_part(s, UPLOAD_UNACKED_PARTS);
+    const uint64_t overdue_max = memory_part(s, UPLOAD_OVERDUE_PARTS);
+    return s->unacked_bytes - (s->overdue_bytes < overdue_max ? s->overdue_bytes : overdue_max) >
+           memory_part(s, UPLOAD_UNACKED_PARTS);
 }
 
 static void scarcity_update(struct uploads *s)
 {
-    s->is_scarce = !list_is_empty(&s->queued) || !list_is_empty(&s->paused) || uploads_await_acks(s) ||
-                   s->memory->level != MEMORY_AMPLE;
+    const int level = s->memory->use->level;
+
+    s->is_throttling = s->small_bytes > memory_part(s, UPLOAD_SMALL_PARTS) / (level >= MEMORY_FULL ? 4 : 1) ||
+                       level == MEMORY_EXHAUSTED;
+    s->counted_bytes_min = s->is_throttling || level >= MEMORY_HALF ? 1 : UPLOAD_COUNTED_BYTES;
+    s->is_scarce = s->is_throttling || !list_is_empty(&s->throttled) || !list_is_empty(&s->queued) ||
+                   !list_is_empty(&s->paused) || uploads_await_acks(s) || level >= MEMORY_LOW;
 }
 
 static bool upload_reserve(struct uploads *s, struct upload *u)
 {
     const uint32_t bytes = u->need;
-    const int level = s->memory->level;
-    const bool fits = level == MEMORY_AMPLE && s->reserved_bytes + bytes <= uploads_budget(s);
+    const int level = s->memory->use->level;
+    const bool fits = level < MEMORY_LOW && s->reserved_bytes + bytes <= uploads_budget(s);
 
-    if (level == MEMORY_FULL || (!fits && s->reservations >= UPLOAD_RESERVATIONS_MIN))
+    if (level >= MEMORY_FULL || (!fits && s->reservations >= UPLOAD_RESERVATIONS_MIN))
         return false;
     s->reservations++;
     s->reserved_bytes += bytes;
@@ -76,21 +90,35 @@ static void upload_unreserve(struct uploads *s, struct upload *u)
     u->reserved_bytes = 0;
 }
 
-/* Also moves the upload to the end of uploads.unacked. */
-static void upload_unacked_set(struct uploads *s, struct upload *u, uint64_t bytes)
+static void summand_set(uint64_t *sum, uint64_t *summand, uint64_t bytes)
 {
-    s->unacked_bytes = s->unacked_bytes - u->unacked_bytes + bytes;
-    u->unacked_bytes = bytes;
+    *sum += bytes - *summand;
+    *summand = bytes;
+}
+
+/* Also moves the upload to the end of uploads.unacked. */
+static void upload_unacked_set(struct uploads *s, struct upload *u, uint64_t large_bytes,
+                               uint64_t small_bytes)
+{
+    summand_set(&s->unacked_bytes, &u->unacked_bytes, large_bytes);
+    summand_set(&s->overdue_bytes, &u->overdue_bytes,
+                u->unacked_ticks > UPLOAD_UNACKED_TICKS ? large_bytes : 0);
+    summand_set(&s->small_bytes, &u->small_bytes, small_bytes);
     list_del(&u->unacked_link);
-    if (bytes)
+    if (large_bytes || small_bytes)
         list_push(&s->unacked, &u->unacked_link);
 }
 
-static void upload_settle(struct uploads *s, struct upload *u, size_t new_bytes)
+static uint64_t still_unacked(const struct upload *u, uint64_t charged, uint32_t packet_bytes)
 {
-    const uint64_t charged = u->unacked_bytes + new_bytes;
-    const uint64_t left = conn_unacked_bytes(u->who.conn, u->packet_bytes);
-    upload_unacked_set(s, u, left < charged ? left : charged);
+    const uint64_t left = conn_unacked_bytes(u->who.conn, packet_bytes);
+    return left < charged ? left : charged;
+}
+
+static void upload_settle(struct uploads *s, struct upload *u)
+{
+    upload_unacked_set(s, u, still_unacked(u, u->unacked_bytes, u->packet_bytes),
+                       still_unacked(u, u->small_bytes, u->small_packet_bytes));
 }
 
 /* ---- one connection ---- */
@@ -103,8 +131,7 @@ static struct upload *upload_get(struct uploads *s, struct uploader who)
     u->who = who;
     list_init(&u->wait_link);
     list_init(&u->unacked_link);
-    if (s->n == s->cap)
-        s->all = mem_grow(s->all, &s->cap, sizeof(struct upload *));
+    s->all = mem_room(s->all, s->n, &s->cap, sizeof(struct upload *));
     s->all[s->n++] = u;
     *who.handle = s->n;
     return u;
@@ -118,7 +145,7 @@ static void upload_remove(struct uploads *s, struct upload *u)
     s->all[*u->who.handle - 1] = last;
     *u->who.handle = 0;
     upload_unreserve(s, u);
-    upload_unacked_set(s, u, 0);
+    upload_unacked_set(s, u, 0, 0);
     list_del(&u->wait_link);
     free(u);
 }
@@ -128,11 +155,41 @@ void upload_abort(struct uploads *s, uint32_t handle)
     upload_remove(s, s->all[handle - 1]);
 }
 
-bool upload_admit(struct uploads *s, struct uploader who, uint32_t n, uint32_t need)
+static void upload_unthrottle(struct upload *u)
 {
-    if (n < UPLOAD_BEGUN_BYTES || need <= UPLOAD_BYTES_MIN || who.conn->state == CONN_NEW)
+    if (u->is_throttled)
+        list_del(&u->wait_link);
+    u->is_throttled = false;
+}
+
+/* A throttled client asks again whenever it is sent something, such as an acknowledgement. */
+static bool small_packet_admit(struct uploads *s, struct uploader who, uint32_t n)
+{
+    if (!s->is_throttling || (!*who.handle && n < UPLOAD_THROTTLED_BYTES))
         return true;
     struct upload *u = upload_get(s, who);
+    upload_settle(s, u);
+    if (u->has_pass || u->small_bytes + n < UPLOAD_THROTTLED_BYTES) {
+        upload_unthrottle(u);
+        return true;
+    }
+    if (list_is_empty(&u->wait_link)) {
+        list_push(&s->throttled, &u->wait_link);
+        u->is_throttled = true;
+        u->wait_ticks = 0;
+    }
+    return false;
+}
+
+bool upload_admit(struct uploads *s, struct uploader who, uint32_t n, uint32_t need)
+{
+    /* A stranger gets no reservation, by which it could hold up clients, until memory is short. */
+    if (who.conn->state == CONN_NEW && s->memory->use->level == MEMORY_AMPLE)
+        return true;
+    if (n < UPLOAD_BEGUN_BYTES || need <= UPLOAD_BYTES_MIN)
+        return small_packet_admit(s, who, n);
+    struct upload *u = upload_get(s, who);
+    upload_unthrottle(u);
     u->n = n;
     u->need = need;
     if (list_is_empty(&u->wait_link)) {
@@ -153,7 +210,15 @@ void upload_on_fed(struct uploads *s, struct uploader who, size_t first_bytes, s
         upload_unreserve(s, u);
         u->packet_bytes = (uint32_t)first_bytes;
         u->unacked_ticks = 0;
-        upload_settle(s, u, used);
+        u->has_pass = false;
+        upload_unacked_set(s, u, still_unacked(u, u->unacked_bytes + used, u->packet_bytes), u->small_bytes);
+    } else if (used && (*who.handle || conn_unacked_bytes(who.conn, 1))) {
+        struct upload *u = upload_get(s, who);
+        if (first_bytes > u->small_packet_bytes)
+            u->small_packet_bytes = (uint32_t)first_bytes;
+        u->has_pass = false;
+        upload_unacked_set(s, u, u->unacked_bytes,
+                           still_unacked(u, u->small_bytes + used, u->small_packet_bytes));
     }
     s->unmeasured_bytes += used;
     if (s->unmeasured_bytes > memory_part(s, UPLOAD_UNACKED_PARTS)) { /* a fast network outruns the timer */
@@ -178,10 +243,8 @@ static void upload_tick(struct uploads *s, struct upload *u, uint64_t now_ms)
 
     if (c->state == CONN_CLOSING)
         return;
-    if (++u->unacked_ticks > UPLOAD_UNACKED_TICKS)
-        upload_unacked_set(s, u, 0);
-    else
-        upload_settle(s, u, 0);
+    u->unacked_ticks++;
+    upload_settle(s, u);
     if (!list_is_empty(&u->wait_link)) {
         c->rx_ms = now_ms; /* the wait does not count for the Keep Alive */
         u->stall_ticks = 0;
@@ -191,7 +254,7 @@ static void upload_tick(struct uploads *s, struct upload *u, uint64_t now_ms)
         if (upload_has_stalled(u) && !list_is_empty(&s->queued))
             conn_close(c, RC_SERVER_BUSY, "The packet has stalled, and other clients need its memory",
                        CONN_END_KEEP_ALIVE);
-    } else if (!u->unacked_bytes) {
+    } else if (!u->unacked_bytes && !u->small_bytes && !(u->has_pass && s->is_throttling)) {
         upload_remove(s, u);
     }
 }
@@ -204,6 +267,8 @@ void uploads_init(struct uploads *s, struct memory_gauge *memory, uint32_t worke
     list_init(&s->queued);
     list_init(&s->paused);
     list_init(&s->unacked);
+    list_init(&s->throttled);
+    scarcity_update(s);
 }
 
 void uploads_fini(struct uploads *s)
@@ -211,21 +276,38 @@ void uploads_fini(struct uploads *s)
     free(s->all);
 }
 
+/* Each client gets a pass, because the others may have used up the budget again before it is read. */
+static void throttled_resume(struct uploads *s, void (*resume)(struct conn *c))
+{
+    if (!s->is_throttling)
+        s->passes = UPLOAD_PASSES_A_TURN;
+    for (; s->passes && !list_is_empty(&s->throttled); s->passes--) {
+        struct upload *u = container_of(s->throttled.next, struct upload, wait_link);
+        upload_unthrottle(u);
+        u->has_pass = true;
+        resume(u->who.conn);
+    }
+}
+
 void uploads_resume(struct uploads *s, void (*resume)(struct conn *c))
 {
     for (unsigned i = 0; i < UPLOAD_SETTLED_A_TURN && !list_is_empty(&s->unacked); i++)
-        upload_settle(s, container_of(s->unacked.next, struct upload, unacked_link), 0);
+        upload_settle(s, container_of(s->unacked.next, struct upload, unacked_link));
     while (!list_is_empty(&s->queued) &&
            upload_reserve(s, container_of(s->queued.next, struct upload, wait_link)))
         list_push(&s->paused, list_pop(&s->queued));
     while (!list_is_empty(&s->paused) && !uploads_await_acks(s))
         resume(container_of(list_pop(&s->paused), struct upload, wait_link)->who.conn);
     scarcity_update(s);
+    throttled_resume(s, resume);
 }
 
 void uploads_tick(struct uploads *s, uint64_t now_ms)
 {
     for (uint32_t i = s->n; i-- > 0;)
         upload_tick(s, s->all[i], now_ms);
+    /* One client a tick passes, so that packets which are stuck do not stop all others at once. */
+    s->passes =
+        s->memory->use->level < MEMORY_FULL && s->small_bytes < 2 * memory_part(s, UPLOAD_SMALL_PARTS);
     scarcity_update(s);
 }

@@ -5,14 +5,17 @@
 /* Bounds the memory that large packets from all clients of a worker take together (decision 132). A packet
  * reserves its whole size before it is read on, so each one that has begun can end. It then counts against a
  * second budget until it is acknowledged. The other packets wait in their sockets, in the order of arrival.
- */
+ *
+ * Small packets have a third budget until they are acknowledged. Beyond it the worker throttles: it reads
+ * only the clients that have little outstanding. */
 
 #include "node/core/conn.h"
 #include "node/io/memory/memory_gauge.h"
 
 enum {
-    UPLOAD_BYTES_MIN = 32 << 10,  /* a packet up to this size never waits */
-    UPLOAD_BEGUN_BYTES = 8 << 10, /* a client that has sent less of its packet reserves nothing */
+    UPLOAD_BYTES_MIN = 32 << 10,      /* a packet up to this size is small */
+    UPLOAD_THROTTLED_BYTES = 4 << 10, /* a client with less outstanding is never throttled */
+    UPLOAD_BEGUN_BYTES = 8 << 10,     /* a client that has sent less of its packet reserves nothing */
 };
 
 struct uploads {
@@ -20,13 +23,19 @@ struct uploads {
     uint32_t workers_n; /* that share the memory */
     struct upload **all;
     uint32_t n, cap;
-    struct list queued;  /* these wait for a reservation */
-    struct list paused;  /* these have one, and wait for acknowledgements of earlier packets */
-    struct list unacked; /* these have unacknowledged bytes */
+    struct list queued;    /* these wait for a reservation */
+    struct list paused;    /* these have one, and wait for acknowledgements of earlier packets */
+    struct list unacked;   /* these have unacknowledged bytes */
+    struct list throttled; /* these wait for acknowledgements of small packets */
     uint32_t reservations;
+    uint32_t passes;            /* so many throttled clients may go on */
+    uint32_t counted_bytes_min; /* of an input for upload_on_fed() */
     uint64_t reserved_bytes, unacked_bytes;
+    uint64_t overdue_bytes;    /* of unacked_bytes */
+    uint64_t small_bytes;      /* of unacknowledged small packets */
     uint64_t unmeasured_bytes; /* read since this worker measured the memory */
-    bool is_scarce;            /* reads have to be short, so that no large packet arrives in one */
+    bool is_throttling;
+    bool is_scarce; /* reads have to be short, so that no large packet arrives in one */
 };
 
 struct uploader {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/sources/row_cache.h"
 
+#include "node/kit/memory_budget.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
@@ -145,7 +146,7 @@ void row_cache_set(struct row_cache *c, const struct login *login, const struct 
         change_add(c, (*place)->stored_tag, asked_ms);
     if (is_kept || is_known)
         entry_drop(c, place);
-    if (is_kept && c->bytes + sizeof fresh + rows_bytes(rows) <= ROW_CACHE_BYTES_MAX) {
+    if (is_kept && c->bytes + sizeof fresh + rows_bytes(rows) <= memory_budget(ROW_CACHE_BYTES_MAX)) {
         rows_copy(&fresh.rows, rows);
         c->bytes += sizeof fresh + rows_bytes(&fresh.rows);
         *place = mem_dup(&fresh, sizeof fresh);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/plugins/supervisor/supervisor_i.h"
 
+#include "node/kit/memory_budget.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "sdk/covey_plugin.h"
@@ -152,7 +153,8 @@ static void advance(struct supervisor *sup, struct plugin_call *call)
             list_push(&p->parked, &call->link);
             return;
         }
-        if (p && (p->state != PLUGIN_RUNNING || channel_of(p, call->shard)->out.n > OUT_BYTES_MAX)) {
+        if (p && (p->state != PLUGIN_RUNNING ||
+                  channel_of(p, call->shard)->out.n > memory_budget_of_worker(OUT_BYTES_MAX))) {
             p->n_failed++;
             fail(sup, call, p);
             return;

@@ -2,6 +2,7 @@
 #include "node/plugins/supervisor/supervisor_i.h"
 
 #include "node/core/shard.h"
+#include "node/kit/memory_budget.h"
 #include "proto/base/check.h"
 
 /* The entry points for other threads (struct plugin_ops): shards and authentication send calls and events,
@@ -14,7 +15,7 @@ enum { EVENT_BACKLOG_BYTES_MAX = 32 << 20 };
 static struct buffer *event_buffer(struct plugin *p, uint32_t shard)
 {
     struct buffer *out = &channel_of(p, shard)->out;
-    if (out->n <= EVENT_BACKLOG_BYTES_MAX)
+    if (out->n <= memory_budget_of_worker(EVENT_BACKLOG_BYTES_MAX))
         return out;
     p->n_failed++;
     return NULL;

@@ -2,6 +2,7 @@
 #include "node/replication/io/replication.h"
 
 #include "cluster/io/secret.h"
+#include "node/kit/memory_budget.h"
 #include "node/replication/io/request.h"
 #include "node/core/partition/key_store.h"
 #include "cluster/raft/io/host.h"
@@ -400,6 +401,10 @@ static enum err host_start(struct replication *r)
                              .changes = on_changes,
                              .ctx = r};
     multiraft_conf_default(&conf.raft);
+    /* A follower that catches up holds four copies of each group's window. Below 1 GiB that is too much. */
+    const uint64_t window_bytes = memory_budget(2 * conf.raft.window_bytes);
+    if (window_bytes < conf.raft.window_bytes)
+        conf.raft.window_bytes = (uint32_t)window_bytes;
     conf.raft.log = r->log;
     conf.raft.groups = PARTITIONS;
     conf.raft.notice_ms = HANDOVER_NOTICE_MS;

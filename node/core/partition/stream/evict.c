@@ -2,6 +2,7 @@
 #include "node/core/partition/stream/evict.h"
 
 #include "node/core/shard_i.h"
+#include "node/kit/memory_budget.h"
 #include "proto/base/mem.h"
 #include "proto/mqtt/msg.h"
 #include "storage/walk.h"
@@ -19,7 +20,7 @@ static struct span *span_of(struct entry *e)
 
 static uint32_t memory_max(const struct send_queue *q)
 {
-    return q->source->shard->node->conf.partitions.outbox_memory_bytes;
+    return (uint32_t)memory_budget(q->source->shard->node->conf.partitions.outbox_memory_bytes);
 }
 
 bool send_queue_is_long(const struct send_queue *q)

@@ -3,6 +3,7 @@
 #include "node/core/partition/stream/sender.h"
 
 #include "node/core/conn.h"
+#include "node/core/memory/pressure.h"
 #include "node/core/partition/broadcast.h"
 #include "node/core/partition/message.h"
 #include "node/core/partition/route_sync.h"
@@ -13,10 +14,16 @@
 #include "node/core/publication.h"
 #include "node/core/shard_i.h"
 
+/* A source's bytes overstate its memory: they include the outbox, and a message for each destination. */
+static bool source_has_memory(const struct source *s)
+{
+    return !memory_has_reached(s->shard, MEMORY_FULL) || memory_admits(s->shard, s->bytes);
+}
+
 bool source_has_room(const struct source *s)
 {
     const uint64_t max = s->shard->node->conf.outbox_bytes_max;
-    return (!max || s->bytes < max) && (!s->partition || s->partition->has_room);
+    return (!max || s->bytes < max) && (!s->partition || s->partition->has_room) && source_has_memory(s);
 }
 
 /* A will is not refused for a lack of room: nobody would send it again. MQTT 3 must not get the code by which
@@ -80,6 +87,12 @@ void stream_publish(struct shard *sh, struct publication *p, const struct destin
             left.peers &= ~(peers & -peers);
     if ((!left.partitions && !left.peers && !left.is_here) || source_is_closed(s))
         return;
+    if (!p->m.qos && p->conn && !source_has_memory(s)) {
+        COUNT(sh, DROPPED_OVERLOAD);
+        note_message(sh, p, JOURNAL_OVERLOAD, NULL);
+        p->refused++;
+        return;
+    }
     const enum reason refusal = refusal_of(s, p);
     if (refusal != RC_SUCCESS) {
         refuse(sh, p, refusal,

@@ -39,7 +39,7 @@ bool payload_budget_admits(struct conn *c, struct bytes payload)
 bool payload_budget_admits_next(struct conn *c, const struct sendq *q)
 {
     const struct slot *slot = sendq_find(q, q->sent);
-    if (slot)
+    if (!sendq_is_on_disk(q, q->sent))
         return !slot->msg || payload_budget_admits(c, msg_payload(slot->msg));
     return !q->queued || payload_budget_admits(c, bytes_of(NULL, (uint32_t)(q->queued_bytes / q->queued)));
 }

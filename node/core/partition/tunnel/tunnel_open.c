@@ -5,6 +5,7 @@
 #include "node/core/access/login_order.h"
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
+#include "node/core/memory/pressure.h"
 #include "node/core/mount.h"
 #include "node/core/partition/lead_check.h"
 #include "node/core/partition/slices.h"
@@ -204,6 +205,8 @@ void tunnel_on_open(struct shard *sh, const struct shard_message *m)
         login_refuse_superseded(&t->conn);
     else if (m->kind == MESSAGE_DISCARD)
         discard(t, &hello);
+    else if (!memory_admits_connect(sh, m->open.hello.n))
+        connect_refuse(&t->conn, RC_SERVER_BUSY, "The node has no memory for this packet");
     else
         connect(t, s, &hello);
     sh->connecting = bytes_of(NULL, 0);
