@@ -25,6 +25,8 @@ struct backup_conf;
 struct bridge_manager;
 struct bridges_cluster;
 struct certs;
+struct change_plan;
+struct config_change;
 struct damage;
 struct event_base;
 struct herald;
@@ -53,7 +55,8 @@ struct admin_setting {
     const char *compared;
     const char *const *files; /* whose contents are compared in place of that value */
     size_t files_n;
-    bool is_compared_since_0_3;
+    bool is_compared_since_0_3, is_copied_at_join, names_files;
+    const void *parsed;  /* what the module has made of its section; lives until the next reload */
     bool decides_access; /* of MQTT clients; all nodes have to agree on it */
     const char *own;     /* the value, if it is this node's own: no default, cluster setting or switch */
 };
@@ -120,14 +123,14 @@ struct admin_conf {
     const char *api_key_file;                        /* see accounts/key_file.h; NULL or "": none */
     /* See reload.h. `stored` has the cluster settings (settings/setting_file.h); NULL: those of their file.
      */
-    const struct admin_reload *(*reload)(void *ctx, const struct json_t *stored);
-    /* Returns why a change of `key` to these settings is refused, from malloc(), or NULL. Changes nothing. */
-    char *(*settings_check)(void *ctx, const struct json_t *stored, const char *key);
+    const struct admin_reload *(*reload)(const struct admin_env *env, const struct json_t *stored);
+    /* Applies all rules to a change of the cluster settings (node/app/change/plan.h). Changes nothing. */
+    struct change_plan (*change_plan)(const struct admin_env *env, const struct config_change *change);
     /* Tries the server of the login method or user source that `key` belongs to. Returns why it fails, from
      * malloc(), or NULL. Blocks. Any thread. */
     char *(*settings_try)(void *ctx, const struct json_t *stored, const char *key);
     /* Returns what would end on this node with these settings: see settings/cost_count.h. Changes nothing. */
-    struct json_t *(*settings_losses)(void *ctx, const struct json_t *stored);
+    struct json_t *(*settings_losses)(const struct admin_env *env, const struct json_t *stored);
     /* Tries a change (settings/setting_cost.h) on this node's clients: see cost/census.h. `stored` has the
      * settings after it, or is NULL if it has neither settings nor switches. */
     struct json_t *(*clients_try)(const struct admin_env *env, const struct json_t *stored,
@@ -138,7 +141,8 @@ struct admin_conf {
      * with them. Returns NULL, or lines that say why not, from malloc(). */
     char *(*membership_set)(void *ctx, const struct json_t *values, struct bytes secret);
     void *reload_ctx;
-    bool (*key_is_secret)(const char *path); /* of a key in a section, see secrets/setting_section.h */
+    bool (*key_is_secret)(const char *path);      /* of a key in a section, see secrets/setting_section.h */
+    bool (*key_controls_access)(const char *key); /* takes the key of a cluster setting */
     bool is_conf_stale; /* the parts have restarted, with the configuration of the last reload */
     uint64_t boot_wall_ms;
     uint32_t sys_interval_ms;  /* of $SYS; 0: not published */

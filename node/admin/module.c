@@ -1,16 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/module.h"
 
+#include "node/schema/section.h"
 #include "proto/base/check.h"
 
 static const struct admin_module *const *modules;
 static size_t modules_n;
+static const struct setting_section *module_sections[SECTIONS_MAX + 1];
 
 void modules_set(const struct admin_module *const *list)
 {
     modules = list;
     for (modules_n = 0; list[modules_n]; modules_n++)
         CHECK(modules_n < MODULES_MAX);
+    size_t n = 0;
+    modules_each (m)
+        for (size_t i = 0; i < MODULE_TABLES_MAX && m->sections[i]; i++) {
+            CHECK(n < SECTIONS_MAX);
+            module_sections[n++] = m->sections[i];
+        }
+    module_sections[n] = NULL;
+}
+
+const struct setting_section *const *sections_list(void)
+{
+    CHECK(modules);
+    return module_sections;
 }
 
 const struct admin_module *const *modules_list(void)

@@ -16,6 +16,7 @@ struct health;
 struct http_route;
 struct node_id;
 struct replica;
+struct setting_section;
 struct text;
 
 enum { MODULE_TABLES_MAX = 4 };
@@ -64,7 +65,8 @@ struct admin_module {
     const char *help_groups[HELP_SUBJECTS]; /* the groups of the commands, with blanks between them */
     const struct ctl_listing *listings;
     const struct alarm_help *alarms[MODULE_TABLES_MAX];
-    const struct http_route *http_routes; /* paths that need no login (http.h) */
+    const struct http_route *http_routes;                      /* paths that need no login (http.h) */
+    const struct setting_section *sections[MODULE_TABLES_MAX]; /* see node/schema/section.h */
 
     /* Runs once a second. An alarm ends unless each tick raises it again. */
     void (*tick)(struct admin_env *env, uint64_t wall_ms);
@@ -101,6 +103,11 @@ void modules_set(const struct admin_module *const *list);
 const struct admin_module *const *modules_list(void);
 #define modules_each(m) \
     for (const struct admin_module *const *m##_at = modules_list(), *m; (m = *m##_at); m##_at++)
+
+/* Returns the sections of all modules. The list ends with NULL. */
+const struct setting_section *const *sections_list(void);
+#define sections_each(s) \
+    for (const struct setting_section *const *s##_at = sections_list(), *s; (s = *s##_at); s##_at++)
 
 /* Returns what the module's `start` has returned; NULL before that, and after its `free`. */
 void *module_state(const struct admin_env *env, const struct admin_module *m);

@@ -2,8 +2,10 @@
 #include "node/admin/reload.h"
 
 #include "node/admin/herald.h"
+#include "node/admin/kit/text.h"
 #include "node/admin/module.h"
 #include "node/admin/timeline/timeline.h"
+#include "node/schema/change_plan.h"
 
 void admin_conf_follow(struct admin_conf *conf, const struct admin_reload *r)
 {
@@ -25,8 +27,7 @@ void admin_conf_follow(struct admin_conf *conf, const struct admin_reload *r)
 const struct admin_reload *admin_reload(struct admin_env *env)
 {
     struct admin_conf *conf = &env->conf;
-    const struct admin_reload *r =
-        env->conf_load ? env->conf_load(env) : conf->reload(conf->reload_ctx, NULL);
+    const struct admin_reload *r = env->conf_load ? env->conf_load(env) : conf->reload(env, NULL);
     bool has_other_times =
         conf->sys_interval_ms != r->sys_interval_ms || conf->sys_heartbeat_ms != r->sys_heartbeat_ms;
     env->reload = r;
@@ -40,4 +41,13 @@ const struct admin_reload *admin_reload(struct admin_env *env)
         env->herald = herald_new(env);
     }
     return r;
+}
+
+void cautions_put(struct text *out, const json_t *warnings)
+{
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        text_add(out, CHANGE_CAUTION);
+        text_shown(out, bytes_str(json_string_value(json_array_get(warnings, i))));
+        text_add(out, "\n");
+    }
 }

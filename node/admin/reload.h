@@ -6,6 +6,8 @@
 
 #include "node/admin/env.h"
 
+struct text;
+
 struct admin_change {
     const char *key;
     const char *before, *after; /* as they would be written, or that there is none */
@@ -21,6 +23,7 @@ struct admin_reload {
     struct json_t *fields;              /* the same field by field: timeline/change_list.h */
     const struct admin_change *restart; /* not in force until the node is started again */
     size_t restart_n;
+    struct json_t *warnings;              /* sentences about the edits of the file; NULL: there are none */
     const struct admin_setting *settings; /* all that is in force; of a good one */
     size_t settings_n;
     const struct json_t *setting_faults, *setting_overrides,
@@ -39,5 +42,7 @@ struct admin_reload {
 void admin_conf_follow(struct admin_conf *conf, const struct admin_reload *r);
 /* Reads the configuration, and what it names, again. On the admin thread. */
 const struct admin_reload *admin_reload(struct admin_env *env);
+/* Appends a line for each sentence of change_plan.warnings. */
+void cautions_put(struct text *out, const struct json_t *warnings);
 
 #endif

@@ -1,5 +1,9 @@
 covey_library(NAME node_app
   SOURCES
+    change/candidate.c
+    change/costs.c
+    change/logins.c
+    change/plan.c
     cli/cli.c
     cli/cli_admins.c
     cli/cli_backup.c
@@ -41,8 +45,6 @@ covey_library(NAME node_app
     config/config_number.c
     config/config_records.c
     config/config_records_check.c
-    config/config_groups.c
-    config/config_histories.c
     config/config_report.c
     config/config_resolve.c
     config/config_section.c
@@ -93,7 +95,6 @@ covey_library(NAME node_app
     setting_info.c
     access_trial.c
     setting_losses.c
-    setting_trial.c
     tenants_loss.c
     config/settings.c
     config/settled_file.c

@@ -3,7 +3,7 @@
 
 #include "node/admin/settings/setting_table.h"
 #include "node/admin/timeline/timeline.h"
-#include "node/app/config/config.h"
+#include "node/app/config/settings.h"
 #include "node/backup/origin.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
@@ -87,7 +87,8 @@ static void migration_plan(struct store_batch *batch, struct store_reader *r, co
     for (size_t i = 0; i < array_len(former_defaults); i++) {
         const struct former_default *d = &former_defaults[i];
         if (strverscmp(d->first, release) <= 0 && strverscmp(release, d->last) <= 0 &&
-            (conf->groups_n || !d->is_group_setting) && !setting_is_stored(r, bytes_str(d->key)))
+            (settings_of(conf).backlogs.groups_n || !d->is_group_setting) &&
+            !setting_is_stored(r, bytes_str(d->key)))
             former_default_put(batch, d, log);
     }
     free(release);

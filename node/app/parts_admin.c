@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/parts.h"
 
-#include "node/admin/settings/setting_former.h"
 #include "node/bridge/admin/bridges.h"
+#include "node/bridge/admin/setting_former.h"
 #include "node/core/roam/roster.h"
 #include "node/import/emqx_users.h"
 #include "node/rules/admin/rule_registry.h"
+#include "node/app/change/costs.h"
+#include "node/app/change/logins.h"
+#include "node/app/change/plan.h"
 #include "node/app/cluster.h"
 #include "node/app/config/config_section.h"
+#include "node/app/config/config_stored.h"
 #include "node/app/machine/cpus.h"
 #include "node/app/machine/memory_limit.h"
 #include "node/app/notify.h"
@@ -15,7 +19,6 @@
 #include "node/app/setting_info.h"
 #include "node/app/access_trial.h"
 #include "node/app/setting_losses.h"
-#include "node/app/setting_trial.h"
 #include "node/bridge/bridge_manager.h"
 #include "node/io/io.h"
 #include "node/replication/io/replication.h"
@@ -64,22 +67,24 @@ static void view_joins_take(void *ctx, struct cluster_joins *out)
 static void bridges_follow(const struct parts *p)
 {
     const struct generation *g = reload_generation(p->reload);
-    bridge_manager_update(p->bridges, g->conf->bridges, g->settings.orphan_expiry_s);
+    bridge_manager_update(p->bridges, config_section_find(g->conf, "bridges")->text,
+                          g->settings.orphan_expiry_s);
 }
 
-static const struct admin_reload *on_reload(void *ctx, const struct json_t *stored)
+static const struct admin_reload *on_reload(const struct admin_env *env, const struct json_t *stored)
 {
-    const struct parts *p = ctx;
+    const struct parts *p = env->conf.reload_ctx;
     notify_reload_begins(p->notify);
-    const struct admin_reload *r = reload_run(p->reload, stored);
+    const struct admin_reload *r = reload_run(p->reload, env, stored);
     bridges_follow(p);
     notify_reload_ends(p->notify);
     return r;
 }
 
-static char *on_settings_check(void *parts, const struct json_t *stored, const char *key)
+static struct change_plan on_change_plan(const struct admin_env *env, const struct config_change *change)
 {
-    return reload_check(((struct parts *)parts)->reload, stored, key);
+    const struct parts *p = env->conf.reload_ctx;
+    return plan_of_change(env, reload_request(p->reload, NULL), change);
 }
 
 static char *on_settings_try(void *parts, const struct json_t *stored, const char *key)
@@ -88,20 +93,26 @@ static char *on_settings_try(void *parts, const struct json_t *stored, const cha
     return setting_trial_run(p->conf, p->env, stored, key);
 }
 
-static struct json_t *on_settings_losses(void *parts, const struct json_t *stored)
+static struct json_t *on_settings_losses(const struct admin_env *env, const struct json_t *stored)
 {
-    const struct parts *p = parts;
-    return setting_losses(reload_generation(p->reload)->conf, p->io, p->env, stored);
+    const struct parts *p = env->conf.reload_ctx;
+    const struct generation *now = reload_generation(p->reload);
+    struct generation *next = reload_candidate(p->reload, stored, NULL);
+    json_t *losses = next ? setting_losses(now->conf, next->conf, p->io) : NULL;
+    if (next)
+        json_put(losses, "counts", change_costs_count(env, now, next));
+    generation_free(next);
+    return losses;
 }
 
 static json_t *on_clients_try(const struct admin_env *env, const json_t *stored, const json_t *change)
 {
     const struct parts *p = env->conf.reload_ctx;
     const struct generation *now = reload_generation(p->reload);
-    struct config *next =
-        stored ? setting_config_load(now->conf, p->env, stored, json_object_get(change, "switches")) : NULL;
-    json_t *result = next || !stored ? access_trial_run(env, now, next, change) : NULL;
-    config_free(next);
+    struct generation *next =
+        stored ? reload_candidate(p->reload, stored, json_object_get(change, "switches")) : NULL;
+    json_t *result = next || !stored ? access_trial_run(env, now, next ? next->conf : NULL, change) : NULL;
+    generation_free(next);
     return result;
 }
 
@@ -171,12 +182,13 @@ enum err parts_admin_start(struct parts *p)
         .data_dir = p->conf->node.data_dir,
         .ctl_socket = p->conf->node.ctl_socket,
         .reload = on_reload,
-        .settings_check = on_settings_check,
+        .change_plan = on_change_plan,
         .settings_try = on_settings_try,
         .clients_try = on_clients_try,
         .settings_losses = on_settings_losses,
         .yaml_map = config_yaml_map,
         .key_is_secret = config_section_key_is_secret,
+        .key_controls_access = config_setting_controls_access,
         .membership_set = parts_membership_set,
         .reload_ctx = p,
         .is_conf_stale = p->restart.is_due,

@@ -3,13 +3,12 @@
 
 #include "node/admin/kit/ask.h"
 #include "node/admin/timeline/change_list.h"
+#include "node/app/change/plan.h"
 #include "node/app/config/config_load.h"
 #include "node/app/config/config_show.h"
 #include "node/app/config/config_stored.h"
-#include "node/app/config/settled_file.h"
 #include "node/app/logger.h"
 #include "node/app/plugins.h"
-#include "node/app/restart_diff.h"
 #include "node/app/setting_info.h"
 #include "node/app/tenants_loss.h"
 #include "node/io/access/acl_file.h"
@@ -23,7 +22,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 struct reload {
     const struct config *boot;
@@ -40,8 +38,8 @@ struct reload {
     bool keeps_files; /* the run uses the files as they are in force */
     bool has_changed;
     bool has_authn_server_changed, has_authz_server_changed, have_sources_changed;
-    struct config_pin *pins;
-    size_t pins_n;
+    const struct admin_env *admin; /* has asked for the run */
+    struct change_plan plan;
     const json_t *stored; /* the cluster settings of the run; NULL: those of their file */
 };
 
@@ -87,10 +85,7 @@ static void on_fixed(void *ctx, const struct config_item *before, const struct c
 {
     struct reload *r = ctx;
     const struct config_item *item = before ? before : after;
-    if (kept) {
-        r->pins = mem_realloc(r->pins, (r->pins_n + 1) * sizeof *r->pins);
-        r->pins[r->pins_n++] = (struct config_pin){config_arena_str(r->arena, item->path), kept};
-    }
+    (void)kept;
     if (before ? !after || strcmp(before->text, after->text) != 0 : item->origin != CONFIG_FROM_DEFAULT)
         change_add(r, &r->restart, &r->result.restart_n, before, after);
 }
@@ -127,63 +122,19 @@ static void on_live(void *ctx, const struct config_item *before, const struct co
 
 /* ---- checking ------------------------------------------------------------------------------------- */
 
-static struct config_source source_make(const struct reload *r, const struct settled_file *f)
-{
-    return (struct config_source){
-        .file = r->boot->file,
-        .text = f->text ? f->text : r->now->conf->file_text,
-        .text_n = f->text ? f->n : r->now->conf->file_text_n,
-        .env = r->env,
-        .is_root = geteuid() == 0,
-        .running = r->now->conf,
-    };
-}
-
-static struct config *file_load(struct reload *r, const struct settled_file *f, enum config_files files,
-                                struct config_report *report)
-{
-    struct config_source source = source_make(r, f);
-    source.files = files;
-    source.pins = r->pins;
-    source.pins_n = r->pins_n;
-    source.stored = r->stored;
-    return config_load(&source, report);
-}
-
-static const char *fault_text(struct reload *r, const struct config_report *report)
-{
-    char *text = NULL;
-    size_t n = 0;
-    FILE *out = open_memstream(&text, &n);
-    if (!out)
-        return "no memory\n";
-    config_report_print(report, out);
-    fclose(out);
-    const char *kept = config_arena_dup(r->arena, text, n);
-    free(text);
-    return kept;
-}
-
 /* What is to be in force: as the file says, and where that needs a restart as it is. NULL: *fault says why.
  */
 static struct config *conf_read(struct reload *r)
 {
-    struct config_report report;
-    struct settled_file file = {0};
-    config_report_init(&report);
-    struct config *conf = NULL;
-    if (r->keeps_files || settled_file_read(r->boot->file, &file, &report))
-        conf = file_load(r, &file, r->keeps_files ? CONFIG_FILES_IGNORED : CONFIG_FILES_CHECKED, &report);
-    if (conf) {
-        restart_diff(r->boot, r->now->conf, conf, on_fixed, r);
-        config_free(conf);
-        conf = file_load(r, &file, CONFIG_FILES_IGNORED, &report);
-    }
-    free(file.text);
-    if (!conf)
-        r->result.fault = fault_text(r, &report);
-    config_report_fini(&report);
-    return conf;
+    struct candidate_request request = reload_request(r, r->stored);
+    request.files = r->keeps_files ? CANDIDATE_IN_FORCE : CANDIDATE_ON_DISK;
+    request.on_restart = on_fixed;
+    request.ctx = r;
+    const struct candidate next = candidate_build(&request);
+    if (!next.conf)
+        r->result.fault = config_arena_str(r->arena, next.fault);
+    free(next.fault);
+    return next.conf;
 }
 
 /* What a configuration names, read and started but not yet in force. */
@@ -229,9 +180,9 @@ static bool fresh_make(struct reload *r, const struct generation *g, struct fres
     f->rules.keeps_text = r->keeps_files;
     f->authn = authn_conf_of(g->conf, r->log);
     f->users = r->keeps_files ? authn_keep(r->parts.authn, &f->authn) : NULL;
-    const char *loss = tenants_loss_check(r->now->conf, g->conf, TENANTS_RELOAD);
-    if (loss)
-        r->result.fault = config_arena_printf(r->arena, "%s\n", loss);
+    r->plan = plan_of_reload(r->admin, r->now, g);
+    if (r->plan.refusal)
+        r->result.fault = config_arena_printf(r->arena, "%s\n", r->plan.refusal);
     else if (acl_read(r->parts.acl_file, &f->rules, &f->acl, &fault) != OK)
         r->result.fault =
             config_arena_printf(r->arena, "%s:%u: %s\n", f->rules.path, (unsigned)fault.line, fault.what);
@@ -314,6 +265,9 @@ static void log_result(const struct reload *r)
         LOG(log, LOG_WARNING, "config needs a restart key=%s before=\"%s\" after=\"%s\"", a->restart[i].key,
             log_escape(before, bytes_str(a->restart[i].before)),
             log_escape(after, bytes_str(a->restart[i].after)));
+    for (size_t i = 0; i < json_array_size(a->warnings); i++)
+        LOG(log, LOG_WARNING, "config change warning=\"%s\"",
+            log_escape(before, bytes_str(json_string_value(json_array_get(a->warnings, i)))));
     if (a->is_good)
         LOG(log, LOG_NOTICE, "config reloaded changed=%zu need_restart=%zu", a->changed_n, a->restart_n);
 }
@@ -325,10 +279,8 @@ static void result_begin(struct reload *r, struct config_arena **before)
     r->arena = config_arena_new();
     free(r->changed);
     free(r->restart);
-    free(r->pins);
+    change_plan_fini(&r->plan);
     r->changed = r->restart = NULL;
-    r->pins = NULL;
-    r->pins_n = 0;
     json_decref(r->result.fields);
     r->result = (struct admin_reload){.fields = json_array()};
 }
@@ -367,15 +319,17 @@ static bool reload_try(struct reload *r, bool keeps_files)
     struct config *conf = conf_read(r);
     if (conf && conf_take(r, conf))
         return true;
-    r->pins_n = r->result.changed_n = r->result.restart_n = 0;
+    change_plan_fini(&r->plan);
+    r->result.changed_n = r->result.restart_n = 0;
     json_array_clear(r->result.fields);
     return false;
 }
 
-const struct admin_reload *reload_run(struct reload *r, const json_t *stored)
+const struct admin_reload *reload_run(struct reload *r, const struct admin_env *admin, const json_t *stored)
 {
     struct config_arena *before;
     result_begin(r, &before);
+    r->admin = admin;
     r->stored = stored;
     r->result.is_good = r->result.follows_cluster = reload_try(r, false);
     if (!r->result.is_good) {
@@ -388,42 +342,23 @@ const struct admin_reload *reload_run(struct reload *r, const json_t *stored)
     config_arena_free(before);
     r->result.changed = r->changed;
     r->result.restart = r->restart;
+    r->result.warnings = r->plan.warnings;
     log_result(r);
     return &r->result;
 }
 
-/* Returns the first fault that is new, or is that of the key. A change need not repair the other settings. */
-static const char *fault_find(const struct reload *r, const struct config *conf, const char *key)
+struct candidate_request reload_request(const struct reload *r, const json_t *stored)
 {
-    const char *path;
-    json_t *fault;
-    json_object_foreach (conf->setting_faults, path, fault)
-        if (strcmp(path, key) == 0 || !json_object_get(r->now->conf->setting_faults, path))
-            return json_string_value(fault);
-    return NULL;
+    return (struct candidate_request){.boot = r->boot, .now = r->now->conf, .env = r->env, .stored = stored};
 }
 
-char *reload_check(struct reload *r, const json_t *stored, const char *key)
+struct generation *reload_candidate(const struct reload *r, const json_t *stored, const json_t *switches)
 {
-    struct config_report report;
-    struct settled_file file = {0};
-    struct config *conf = NULL;
-    config_report_init(&report);
-    if (settled_file_read(r->boot->file, &file, &report)) {
-        struct config_source source = source_make(r, &file);
-        source.stored = stored;
-        source.tried_key = key;
-        conf = config_load(&source, &report);
-    }
-    const char *fault = conf ? fault_find(r, conf, key) : fault_text(r, &report);
-    const enum tenants_change of_key = json_object_get(stored, key) ? TENANTS_SET : TENANTS_RELOAD;
-    if (conf && !fault)
-        fault = tenants_loss_check(r->now->conf, conf, *key ? of_key : TENANTS_IMPORT);
-    char *copy = fault ? mem_dup(fault, strcspn(fault, "\n")) : NULL;
-    config_free(conf);
-    free(file.text);
-    config_report_fini(&report);
-    return copy;
+    struct candidate_request request = reload_request(r, stored);
+    request.switches = switches;
+    const struct candidate next = candidate_of_change(request);
+    free(next.fault);
+    return next.conf ? generation_new(r->boot, r->listener_names, next.conf, next.conf) : NULL;
 }
 
 /* ---- life ----------------------------------------------------------------------------------------- */
@@ -475,7 +410,7 @@ struct config *reload_end(struct reload *r)
     json_decref(r->result.fields);
     free(r->changed);
     free(r->restart);
-    free(r->pins);
+    change_plan_fini(&r->plan);
     free(r);
     return in_force;
 }

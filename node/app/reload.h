@@ -9,6 +9,7 @@
  * thread, the admin's. */
 
 #include "node/admin/reload.h"
+#include "node/app/change/candidate.h"
 #include "node/app/generation.h"
 
 struct acl_file;
@@ -40,8 +41,12 @@ struct reload_parts {
 };
 void reload_start(struct reload *r, const struct reload_parts *parts);
 /* The result lives until the next one. For admin_conf.reload. */
-const struct admin_reload *reload_run(struct reload *r, const struct json_t *stored);
-/* For admin_conf.settings_check. The key of an import is "". */
-char *reload_check(struct reload *r, const struct json_t *stored, const char *key);
+const struct admin_reload *reload_run(struct reload *r, const struct admin_env *admin,
+                                      const struct json_t *stored);
+/* Returns the request for this node's next configuration with these cluster settings. */
+struct candidate_request reload_request(const struct reload *r, const struct json_t *stored);
+/* Returns what a reload with them would bring into force, for generation_free(). NULL: it would fail. */
+struct generation *reload_candidate(const struct reload *r, const struct json_t *stored,
+                                    const json_t *switches);
 
 #endif

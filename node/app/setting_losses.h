@@ -8,11 +8,7 @@
 
 struct io;
 
-/* Returns the configuration that these settings and switches would give, or NULL. */
-struct config *setting_config_load(const struct config *now, const char *const *env,
-                                   const struct json_t *stored, const struct json_t *switches);
-/* Implements admin_conf.settings_losses. `env` is that of the node. */
-struct json_t *setting_losses(const struct config *now, struct io *io, const char *const *env,
-                              const struct json_t *stored);
+/* Returns the "listeners" and "addresses" of admin_conf.settings_losses. */
+struct json_t *setting_losses(const struct config *now, const struct config *next, struct io *io);
 
 #endif

@@ -2,11 +2,14 @@
 #include "node/app/tenants_loss.h"
 
 #include "node/admin/kit/json.h"
+#include "node/admin/secrets/setting_section.h"
 #include "node/app/config/config_arena.h"
 #include "node/file/file_replace.h"
 #include "proto/base/log.h"
+#include "proto/topic/attrs.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -25,17 +28,12 @@ static const struct config_item *attrs_item(const struct config *conf, const str
     return config_item_find(conf, "mqtt.client_attrs");
 }
 
-static bool item_is_local(const struct config_item *item)
-{
-    return item->origin != CONFIG_FROM_CLUSTER && item->origin != CONFIG_FROM_DEFAULT;
-}
-
 static json_t *tenant_listeners(const struct config *conf)
 {
     json_t *ids = json_object();
     for (const struct config_listener *l = conf->listeners; l < conf->listeners + conf->listeners_n; l++)
         if (l->enable && l->has_tenants)
-            json_put(ids, l->id, json_boolean(item_is_local(attrs_item(conf, l))));
+            json_put(ids, l->id, json_boolean(config_item_is_local(attrs_item(conf, l))));
     return ids;
 }
 
@@ -53,7 +51,7 @@ static const char *loss_find(json_t *before, const struct config *next, enum ten
         if (change == TENANTS_IMPORT)
             fault =
                 config_arena_printf(next->arena, "it would turn off the tenants of the listener %s", l->id);
-        else if (!is_empty_map && (change == TENANTS_SET || item_is_local(item) || is_key_lost))
+        else if (!is_empty_map && (change == TENANTS_SET || config_item_is_local(item) || is_key_lost))
             fault = config_arena_printf(next->arena,
                                         "%s: the listener %s would lose its tenants: keep the attribute "
                                         "tenant, or first set client_attrs to {} to turn tenants off",
@@ -92,4 +90,33 @@ void tenants_loss_note(const struct config *conf, struct log_sink *log)
         LOG(log, LOG_ERROR, "config tenants not noted file=%s errno=%d", path, errno);
     free(text);
     json_decref(ids);
+}
+
+/* Returns the client_attrs in the value of a setting, as a map or a string, or NULL if it sets none. */
+static const json_t *client_attrs_in(const char *key, const json_t *value)
+{
+    if (setting_section_kind(key) == SECTION_LISTENER)
+        value = json_object_get(value, "client_attrs");
+    else if (fnmatch("*.client_attrs", key, 0) != 0)
+        return NULL;
+    return json_is_null(value) || bytes_eq(bytes_str(json_string_value(value)), bytes_str("auto")) ? NULL
+                                                                                                   : value;
+}
+
+static bool attrs_have_tenant(const json_t *attrs)
+{
+    json_t *parsed = json_is_string(attrs) ? config_yaml_map(json_string_value(attrs)) : NULL;
+    const bool has_tenant = json_object_get(parsed ? parsed : attrs, ATTR_TENANT) != NULL;
+    json_decref(parsed);
+    return has_tenant;
+}
+
+bool tenants_loss_in_setting(const json_t *values, const char *key, const json_t *imported)
+{
+    const json_t *present = json_object_get(values, key),
+                 *inherited = json_object_get(values, "mqtt.client_attrs");
+    const json_t *before = client_attrs_in(key, present), *after = client_attrs_in(key, imported);
+    const bool is_new_listener = !present && setting_section_kind(key) == SECTION_LISTENER;
+    return (before || after) && !is_new_listener && attrs_have_tenant(before ? before : inherited) &&
+           !attrs_have_tenant(after ? after : inherited);
 }

@@ -20,6 +20,9 @@ enum tenants_change {
 const char *tenants_loss_check(const struct config *now, const struct config *next,
                                enum tenants_change change);
 const char *tenants_loss_check_start(const struct config *next);
+/* Whether an imported value turns tenants off on a node that follows the cluster settings `values`. This node
+ * may lack the listener, or override the setting. */
+bool tenants_loss_in_setting(const json_t *values, const char *key, const json_t *imported);
 
 /* Updates the file for a configuration that has come into force, and logs a failure. */
 void tenants_loss_note(const struct config *conf, struct log_sink *log);

@@ -10,6 +10,7 @@
 #include "node/backup/shared.h"
 #include "node/backup/transfer.h"
 #include "node/io/devices/registry.h"
+#include "node/schema/change_plan.h"
 #include "node/users/devices.h"
 #include "node/users/switch_table.h"
 #include "proto/base/clock.h"
@@ -315,8 +316,8 @@ static void import_report(struct call *c, enum err e)
         devices_load_imported(c->env->api->devices, c->env->conf.store);
     if (n->of[DUMP_SWITCH])
         switch_table_load_imported(c->env->switches);
-    if (n->of[DUMP_SETTING])
-        setting_table_load_imported(c->env->stored_settings);
+    struct text cautions = {0};
+    setting_import_apply(&transfer_of(c)->settings, c->env, &cautions);
     replica_compare(c->env->api->replica);
     transfer_counts_put(&c->out, "Imported", n);
     const uint64_t *in_file = transfer_of(c)->counts.of;
@@ -328,6 +329,9 @@ static void import_report(struct call *c, enum err e)
         text_printf(&c->out, "Left out: %llu whose time is over\n", (unsigned long long)n->over);
     setting_import_report(&transfer_of(c)->settings, &c->out);
     export_secrets_report_lacking(&transfer_of(c)->secrets, &c->out);
+    if (cautions.n)
+        text_printf(&c->out, "%.*s", (int)cautions.n, cautions.p);
+    text_fini(&cautions);
     if (n->refused) {
         c->status = 1;
         text_printf(&c->out, "Refused by the limits of this node: %llu\n", (unsigned long long)n->refused);
@@ -420,10 +424,10 @@ const struct command commands_transfer[] = {
      COMMAND_CHANGES, .run = export, .does = "write an export to {0}"},
     {"import", NULL, "<file> [<passphrase file>]",
      "Import an export or a backup; a damaged file changes nothing", 1, 2,
-     COMMAND_CHANGES | COMMAND_REPLICATES, .run = import, .does = "import {0}"},
+     COMMAND_CHANGES | COMMAND_REPLICATES, .run = import, .warning = CHANGE_CAUTION, .does = "import {0}"},
     {"data", "export", "<file> [<passphrase file>]", "Same as export", 1, 2, COMMAND_CHANGES, .run = export,
      .does = "write an export to {0}"},
     {"data", "import", "<file> [<passphrase file>]", "Same as import", 1, 2,
-     COMMAND_CHANGES | COMMAND_REPLICATES, .run = import, .does = "import {0}"},
+     COMMAND_CHANGES | COMMAND_REPLICATES, .run = import, .warning = CHANGE_CAUTION, .does = "import {0}"},
     {0},
 };

@@ -21,7 +21,8 @@
 
 static const struct schema_key bridge_keys[] = {
     KEY("enable", SWITCH, "whether the bridge runs; if not, it queues nothing, and its queue ends after mqtt.orphaned_queue_expiry", .def = "true"),
-    KEY("paused", SWITCH, "whether the bridge stays disconnected, and only queues its messages", .def = "false"),
+    KEY("paused", SWITCH, "whether the bridge stays disconnected, and only queues its messages", .def = "false",
+        .flags = SETTING_SINCE_0_4),
     KEY("server", STRING, "HOST or HOST:PORT of the other broker, also behind mqtt:// or, for TLS, mqtts://; the default "
         "port is 1883, with TLS 8883",
         .flags = SCHEMA_REQUIRED),

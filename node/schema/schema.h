@@ -7,6 +7,8 @@
  * is the one place for the type, default, range and help text of each key. Validation (schema_check.h), the
  * values that the code reads, `covey config explain` and the manual all derive from it. */
 
+#include "node/schema/setting_flag.h"
+
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -25,17 +27,18 @@ enum schema_type {
 };
 
 enum schema_flag {
-    SCHEMA_REQUIRED = 1u << 0, /* must be given and not be empty */
-    SCHEMA_SECONDS = 1u << 1,  /* a duration's bare number counts seconds instead of milliseconds */
-    SCHEMA_NO_LIMIT = 1u << 2, /* "infinity" and numbers up to 0 resolve to 0, which means no limit */
-    SCHEMA_OR_FALSE = 1u << 3, /* a switch that is off resolves to 0 */
-    SCHEMA_TEMPLATE = 1u << 4, /* a text with ${..} may stand for the value, and resolves to itself */
-    SCHEMA_ANY_CASE = 1u << 5, /* a choice ignores case */
-    SCHEMA_LAX = 1u << 6,      /* in a lenient schema, even a value out of range is not fatal */
-    SCHEMA_OPTIONAL = 1u << 7, /* a section that is absent or "none" stays absent, without its defaults */
-    SCHEMA_LIST = 1u << 8,     /* a section that is a list: each map in the list has the section's keys */
-    SCHEMA_TEXTS = 1u << 9,    /* numbers and booleans inside a custom value are taken as their text */
-    SCHEMA_HIDDEN = 1u << 10,  /* accepted, but not documented or suggested */
+    SCHEMA_REQUIRED = 1u << 0,    /* must be given and not be empty */
+    SCHEMA_SECONDS = 1u << 1,     /* a duration's bare number counts seconds instead of milliseconds */
+    SCHEMA_NO_LIMIT = 1u << 2,    /* "infinity" and numbers up to 0 resolve to 0, which means no limit */
+    SCHEMA_OR_FALSE = 1u << 3,    /* a switch that is off resolves to 0 */
+    SCHEMA_TEMPLATE = 1u << 4,    /* a text with ${..} may stand for the value, and resolves to itself */
+    SCHEMA_ANY_CASE = 1u << 5,    /* a choice ignores case */
+    SCHEMA_LAX = 1u << 6,         /* in a lenient schema, even a value out of range is not fatal */
+    SCHEMA_OPTIONAL = 1u << 7,    /* a section that is absent or "none" stays absent, without its defaults */
+    SCHEMA_LIST = 1u << 8,        /* a section that is a list: each map in the list has the section's keys */
+    SCHEMA_TEXTS = 1u << 9,       /* numbers and booleans inside a custom value are taken as their text */
+    SCHEMA_HIDDEN = 1u << 10,     /* accepted, but not documented or suggested */
+    SCHEMA_WANTS_UNIT = 1u << 11, /* with SCHEMA_SECONDS: a bare number gets a warning, as it may mean days */
 };
 
 struct schema_key {

@@ -147,11 +147,14 @@ static void bare_number_advise(struct walk *w, const struct schema_key *key, con
 {
     char message[SCHEMA_TEXT_MAX];
     uint64_t n = (uint64_t)json_integer_value(v);
-    if (key->type != SCHEMA_DURATION || key->flags & SCHEMA_SECONDS ||
-        (json_is_string(v) && !units_parse_uint(json_string_value(v), &n)) || n == 0 || n >= SURELY_MS)
+    const bool is_seconds = (key->flags & SCHEMA_SECONDS) != 0;
+    if (key->type != SCHEMA_DURATION || (json_is_string(v) && !units_parse_uint(json_string_value(v), &n)) ||
+        (int64_t)n <= 0 || (is_seconds ? !(key->flags & SCHEMA_WANTS_UNIT) : n >= SURELY_MS))
         return;
     snprintf(message, sizeof message,
-             "%" PRIu64 " has no unit and counts as %" PRIu64 "ms: write that, or %" PRIu64 "s", n, n, n);
+             is_seconds ? "%" PRIu64 " has no unit and counts as %" PRIu64 "s: write that, or %" PRIu64 "d"
+                        : "%" PRIu64 " has no unit and counts as %" PRIu64 "ms: write that, or %" PRIu64 "s",
+             n, n, n);
     problem(w, SCHEMA_ADVICE, message);
 }
 

@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+extern const struct setting_section user_sources_section;
 extern const struct api_route api_routes_user_sources[];
 extern const struct admin_module user_sources_module;
 
@@ -153,6 +154,7 @@ static void user_sources_free(struct admin_env *env)
 }
 
 const struct admin_module user_sources_module = {
+    .sections = {&user_sources_section},
     .routes = {api_routes_user_sources},
     .alarms = {user_source_alarms},
     .tick = user_sources_tick,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_show.h"
 
+#include "node/app/modules.h"
 #include "proto/base/check.h"
 
 #include <stdlib.h>
@@ -52,6 +53,7 @@ static void shown_again(const struct config *conf)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    modules_set(covey_modules);
     const char *env[ENV_MAX + 1] = {NULL};
     size_t env_n = 0;
     char *text = malloc(size + 1);

@@ -2,6 +2,7 @@
 #include "node/admin/secrets/setting_section.h"
 
 #include "node/app/config/config_section.h"
+#include "node/app/modules.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -27,6 +28,7 @@ static void start_with(const char *key, const json_t *state)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    modules_set(covey_modules);
     const uint8_t *newline = size ? memchr(data, '\n', size) : NULL;
     if (!newline)
         return 0;

@@ -42,6 +42,8 @@ static void reload(struct api_call *c)
     json_t *o = json_object();
     json_put(o, "changed", changes(r->changed, r->changed_n));
     json_put(o, "needs_restart", changes(r->restart, r->restart_n));
+    if (r->warnings)
+        json_put(o, "warnings", json_incref(r->warnings));
     api_reply(c, 200, o);
 }
 
@@ -57,7 +59,8 @@ API_SHAPE(reload_shape, "reload",
            .type = API_ARRAY,
            .flags = API_REQUIRED,
            .of = &change_shape,
-           .help = "What comes into force when the node is started again"});
+           .help = "What comes into force when the node is started again"},
+          {.name = "warnings", .type = API_ARRAY, .help = "What the edits cost, or why one has no effect"});
 API_SHAPE(setting_shape, "setting", API_HAS("key", STRING, "As mqtt.max_packet_size"),
           API_HAS("value", STRING, "As it would be written"),
           API_HAS("from", STRING, "default, the file with its line, or the variable of the environment"));

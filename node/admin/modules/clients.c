@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 
+extern const struct setting_section shared_groups_section;
 extern const struct api_route api_routes_clients[], api_routes_subs[], api_routes_groups[],
     api_routes_backlog[], api_routes_banned[];
 extern const struct command commands_clients[], commands_topics[], commands_shared_groups[], commands_bans[];
@@ -91,6 +92,7 @@ static const struct ctl_listing group_listings[] = {
 };
 
 const struct admin_module shared_groups_module = {
+    .sections = {&shared_groups_section},
     .routes = {api_routes_groups, api_routes_backlog},
     .commands = {commands_shared_groups},
     .help_groups = {[HELP_MESSAGES] = "shared_groups dead_letters"},

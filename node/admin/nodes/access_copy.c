@@ -18,32 +18,15 @@
 
 enum { COPIED_BYTES_MAX = 128 << 20 /* of a key's files; in base64 they fit into an answer of a peer */ };
 
-/* No key with a secret or a server's address is among them, since a secret has to stay with its address. */
-static const struct copied_key {
-    const char *key;
-    const char *file; /* the name of the first copy; NULL: the key names no file */
-} copied_keys[] = {
-    {"authorization.file", "acl.conf"},
-    {"authorization.no_match", NULL},
-    {"authorization.deny_action", NULL},
-    {"authorization.subscriptions", NULL},
-    {"authorization.built_in_database", NULL},
-    {"authentication.password_file", "users"},
-    {"authentication.built_in_database", NULL},
-    {"authentication.disconnect_on_password_change", NULL},
-    {"authentication.deleted_user_grace_period", NULL},
-    {"mqtt.allow_anonymous", NULL},
-    {"mqtt.use_username_as_clientid", NULL},
-    {"mqtt.client_attrs", NULL},
-    {"mqtt.publisher_properties", NULL},
-};
-
 bool access_copy_wants(const struct admin_env *env, const char *key)
 {
-    for (size_t i = 0; i < array_len(copied_keys); i++)
-        if (strcmp(copied_keys[i].key, key) == 0)
-            return strcmp(admin_setting_find(env, key)->from, "default") == 0;
-    return false;
+    const struct admin_setting *m = admin_setting_find(env, key);
+    return m && m->is_copied_at_join && strcmp(m->from, "default") == 0;
+}
+
+static bool is_acl_file(const struct admin_setting *m)
+{
+    return strcmp(m->key, "authorization.file") == 0;
 }
 
 /* ---- the member's side ---- */
@@ -77,14 +60,14 @@ static json_t *files_offer(const struct admin_setting *m)
 json_t *access_copy_offer(const struct admin_env *env)
 {
     json_t *offer = json_object();
-    for (const struct copied_key *k = copied_keys; k < copied_keys + array_len(copied_keys); k++) {
-        const struct admin_setting *m = admin_setting_find(env, k->key);
-        json_t *value = !m->own || !m->compared                     ? NULL
-                        : !k->file                                  ? json_of_str(m->own)
-                        : strcmp(k->key, "authorization.file") == 0 ? acl_offer(env)
-                                                                    : files_offer(m);
+    for (const struct admin_setting *m = env->conf.settings; m < env->conf.settings + env->conf.settings_n;
+         m++) {
+        json_t *value = !m->is_copied_at_join || !m->own || !m->compared ? NULL
+                        : !m->names_files                                ? json_of_str(m->own)
+                        : is_acl_file(m)                                 ? acl_offer(env)
+                                                                         : files_offer(m);
         if (value)
-            json_put(offer, k->key, value);
+            json_put(offer, m->key, value);
     }
     return offer;
 }
@@ -107,12 +90,14 @@ static bool copy_write(const char *data_dir, const char *name, const json_t *enc
 }
 
 /* Adds the key to the index. False: errno says why not. */
-static bool copied_key_store(const char *data_dir, const struct copied_key *k, json_t *value, json_t *index)
+static bool copied_key_store(const char *data_dir, const struct admin_setting *m, json_t *value,
+                             json_t *index)
 {
-    json_put(index, k->key, k->file ? json_array() : json_incref(value));
-    for (size_t i = 0; k->file && i < json_array_size(value); i++) {
-        json_t *name = i ? json_sprintf("%s.%zu", k->file, i + 1) : json_of_str(k->file);
-        json_push(json_object_get(index, k->key), name);
+    const char *file = is_acl_file(m) ? "acl.conf" : "users";
+    json_put(index, m->key, m->names_files ? json_array() : json_incref(value));
+    for (size_t i = 0; m->names_files && i < json_array_size(value); i++) {
+        json_t *name = i ? json_sprintf("%s.%zu", file, i + 1) : json_of_str(file);
+        json_push(json_object_get(index, m->key), name);
         if (!copy_write(data_dir, json_string_value(name), json_array_get(value, i)))
             return false;
     }
@@ -138,10 +123,11 @@ void access_copy_take(struct admin_env *env, const char *member, const json_t *o
     json_t *before = json_load_file(path, 0, NULL);
     before = before ? before : json_object();
     json_t *index = json_copy(before);
-    for (const struct copied_key *k = copied_keys; is_good && k < copied_keys + array_len(copied_keys); k++)
-        if (json_object_get(offer, k->key) && json_object_get(lacks, k->key) &&
-            access_copy_wants(env, k->key))
-            is_good = copied_key_store(data_dir, k, json_object_get(offer, k->key), index);
+    for (const struct admin_setting *m = env->conf.settings;
+         is_good && m < env->conf.settings + env->conf.settings_n; m++)
+        if (json_object_get(offer, m->key) && json_object_get(lacks, m->key) &&
+            access_copy_wants(env, m->key))
+            is_good = copied_key_store(data_dir, m, json_object_get(offer, m->key), index);
     const bool is_new = is_good && !json_equal(index, before);
     is_good = is_good && (!is_new || copy_index_write(path, index));
     /* The node has to be able to start, so a copy that it cannot use is taken back. */

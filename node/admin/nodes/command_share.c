@@ -150,10 +150,10 @@ static void shared_put(struct call *c, const json_t *answer)
 static void setting_share(struct call *c)
 {
     const char *key = c->args[0];
-    const enum section_kind kind = setting_section_kind(key);
-    json_t *section = kind == SECTION_LISTENER ? own_listener_section(c->env, key)
-                      : kind == SECTION_BRIDGE ? own_bridge_section(c->env, key)
-                                               : NULL;
+    const bool is_bridge = setting_is_member_of(key, "bridges");
+    json_t *section = setting_section_kind(key) == SECTION_LISTENER ? own_listener_section(c->env, key)
+                      : is_bridge                                   ? own_bridge_section(c->env, key)
+                                                                    : NULL;
     if (is_cluster_setting(c->env, key))
         call_fail(c, "It is a cluster setting already. To replace it, run covey ctl config unset first.");
     else if (!json_object_size(section))
@@ -164,7 +164,7 @@ static void setting_share(struct call *c)
                    json_str(section, "bind"));
     else if (json_str(section, "bind_address"))
         call_fail(c, "The bridge connects from an address of this machine. Remove bind_address first.");
-    else if (pem_files_inline(c, json_object_get(section, kind == SECTION_BRIDGE ? "ssl" : "ssl_options")))
+    else if (pem_files_inline(c, json_object_get(section, is_bridge ? "ssl" : "ssl_options")))
         api_request_named(c, API_PUT, "/cluster_settings/{}", json_pack("{sO}", "value", section),
                           shared_put);
     json_decref(section);

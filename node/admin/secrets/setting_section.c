@@ -1,38 +1,45 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/secrets/setting_section.h"
 
+#include "node/admin/module.h"
 #include "node/admin/secrets/redact.h"
 #include "node/admin/secrets/secret_binding.h"
-#include "node/bridge/conf.h"
-#include "node/io/sources/source_conf.h"
 #include "proto/base/check.h"
 
 #include <stdlib.h>
 
 enum { SECTION_NAME_MAX = 64, SECTION_PATH_MAX = 256 };
 
-enum section_kind setting_section_kind(const char *key)
+bool setting_is_member_of(const char *key, const char *parent)
 {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
-    static const struct {
-        const char *prefix;
-        enum section_kind kind;
-    } named[] = {{"listeners.tcp.", SECTION_LISTENER}, {"listeners.ssl.", SECTION_LISTENER},
-                 {"listeners.ws.", SECTION_LISTENER},  {"listeners.wss.", SECTION_LISTENER},
-                 {"bridges.", SECTION_BRIDGE},         {"user_sources.", SECTION_USER_SOURCE},
-                 {"shared_groups.", SECTION_GROUP},    {"histories.", SECTION_HISTORY}};
+    if (!bytes_starts(bytes_str(key), bytes_str(parent)) || key[strlen(parent)] != '.')
+        return false;
+    const char *name = key + strlen(parent) + 1;
+    const size_t n = strspn(name, letters);
+    return n && n <= SECTION_NAME_MAX && !name[n];
+}
+
+const struct setting_section *setting_member_section(const char *key)
+{
+    sections_each (s)
+        if (setting_is_member_of(key, s->key))
+            return s;
+    return NULL;
+}
+
+enum section_kind setting_section_kind(const char *key)
+{
+    static const char *const listeners[] = {"listeners.tcp", "listeners.ssl", "listeners.ws",
+                                            "listeners.wss"};
     static const char *const logins[] = {"authentication.jwt", "authentication.http", "authorization.http"};
-    for (size_t i = 0; i < array_len(named); i++) {
-        if (!bytes_starts(bytes_str(key), bytes_str(named[i].prefix)))
-            continue;
-        const char *name = key + strlen(named[i].prefix);
-        const size_t n = strspn(name, letters);
-        return n && n <= SECTION_NAME_MAX && !name[n] ? named[i].kind : SECTION_NONE;
-    }
+    for (size_t i = 0; i < array_len(listeners); i++)
+        if (setting_is_member_of(key, listeners[i]))
+            return SECTION_LISTENER;
     for (size_t i = 0; i < array_len(logins); i++)
         if (strcmp(key, logins[i]) == 0)
             return SECTION_LOGIN;
-    return SECTION_NONE;
+    return setting_member_section(key) ? SECTION_MEMBER : SECTION_NONE;
 }
 
 size_t setting_section_length(const char *key)
@@ -128,12 +135,11 @@ static json_t *secrets_insert(json_t *section, const json_t *state, struct text 
 static bool kept_secrets_check(const char *key, const json_t *state, const json_t *request,
                                const json_t *after, struct text *why)
 {
-    const enum section_kind kind = setting_section_kind(key);
-    const struct schema schema = kind == SECTION_BRIDGE ? bridge_schema() : source_schema();
+    const struct setting_section *s = setting_member_section(key);
+    const struct schema schema = s ? s->schema() : (struct schema){0};
     json_t *before = setting_section_whole(state);
     const bool is_good =
-        binding_check(key, kind == SECTION_BRIDGE || kind == SECTION_USER_SOURCE ? &schema : NULL, before,
-                      request, after, why);
+        binding_check(key, s && s->flags & SETTING_SECRETS ? &schema : NULL, before, request, after, why);
     json_decref(before);
     return is_good;
 }

@@ -4,7 +4,7 @@
 
 /* A cluster setting whose value is a whole section of the configuration, so that its keys change together:
  *
- *     listeners.TYPE.NAME    bridges.NAME    user_sources.NAME    shared_groups.NAME    histories.NAME
+ *     listeners.TYPE.NAME    a member of a module's section, such as bridges.NAME
  *     authentication.jwt     authentication.http     authorization.http
  *
  * Its state (setting_table.h) has two JSON texts. "section" is the section with a mask in place of each
@@ -12,17 +12,14 @@
 
 #include "node/admin/kit/json.h"
 #include "node/admin/kit/text.h"
+#include "node/schema/section.h"
 
-enum section_kind {
-    SECTION_NONE,
-    SECTION_LISTENER,
-    SECTION_BRIDGE,
-    SECTION_USER_SOURCE,
-    SECTION_LOGIN,
-    SECTION_GROUP,
-    SECTION_HISTORY
-};
+enum section_kind { SECTION_NONE, SECTION_LISTENER, SECTION_LOGIN, SECTION_MEMBER };
 enum section_kind setting_section_kind(const char *key);
+/* Returns the section of a key of the kind SECTION_MEMBER, and else NULL. */
+const struct setting_section *setting_member_section(const char *key);
+/* Whether the key is `parent`, a dot, and a valid name. */
+bool setting_is_member_of(const char *key, const char *parent);
 /* The length of the first two parts of a key. A secret and its address share these: "dashboard.oidc". */
 size_t setting_section_length(const char *key);
 

@@ -5,12 +5,13 @@ covey_module(NAME node_admin_settings SOURCES
   drift.c
   list_text.c
   module.c
+  section_cost.c
   setting_binding.c
   setting_change.c
   setting_cost.c
   setting_file.c
-  setting_former.c
   setting_import.c
+  setting_sort.c
   setting_status.c
   setting_table.c
   setting_try.c

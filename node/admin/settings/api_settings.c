@@ -3,6 +3,7 @@
 #include "node/admin/settings/list_text.h"
 #include "node/admin/routes.h"
 #include "node/admin/settings/cost_count.h"
+#include "node/admin/settings/section_cost.h"
 #include "node/admin/settings/setting_change.h"
 #include "node/admin/settings/setting_cost.h"
 #include "node/admin/settings/setting_file.h"
@@ -39,7 +40,7 @@ static void keys_describe(struct api_call *c)
     api_reply(c, 200, rows);
 }
 
-static void sections_list(struct api_call *c)
+static void stored_sections_list(struct api_call *c)
 {
     json_t *states = setting_states(c->api->settings), *rows = json_array(), *state;
     const char *key;
@@ -141,7 +142,7 @@ static const struct api_field status_fields[] = {
 };
 const struct api_shape setting_status_shape = {"cluster_setting", status_fields, API_CLOSED, API_ANY};
 static const struct api_field cost_fields[] = {
-    API_HAS_WORD("kind", COST_KIND_WORDS "|" ROW_KIND_WORDS, "What is counted: nodes, clients or messages"),
+    API_HAS_WORD("kind", cost_kind_words, "What is counted: nodes, clients or messages"),
     API_HAS("name", STRING,
             "The listener, topic, rule, bridge, group or history; for clients_limited, the key"),
     API_HAS("count", INT, "The sum over all nodes; never 0"),
@@ -247,7 +248,7 @@ const struct api_route api_routes_settings[] = {
     {.method = API_GET,
      .path = "/configs/sections",
      .role = API_ADMIN,
-     .run = sections_list,
+     .run = stored_sections_list,
      .answer = API_LIST,
      .shape = &section_shape,
      .tag = "Configuration",

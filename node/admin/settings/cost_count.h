@@ -6,12 +6,7 @@
  * or returns NULL if the node's configuration has an error:
  *
  *     {"listeners": {ID: {"closes", "ends_tenants", "limits": [each key that gets stricter]}},
- *      "discarding_bridges": {NAME: true}, "expiring_groups": {NAME: true}, "orphans_expire_sooner",
- *      "clean_bridges": {NAME: true} of those that get clean_start,
- *      "histories": {"limits": {NAME: {"age_ms", "bytes"}} that are new or lower, "hidden": {NAME: true},
- *                    "open": {NAME: whether that holds for an empty history too}},
- *      "reserved_ids": {"$tenant/" if the node gets tenants, and the id of each new history: true},
- *      "bridges": {NAME: true}, "groups": {NAME: true},
+ *      "counts": those of the sections and of reserved client ids,
  *      "addresses": {ID: {"bind": an address that the listener would open, "fault": why it could not}}} */
 
 #include "node/admin/env.h"
@@ -21,31 +16,23 @@ enum cost_kind {
     COST_LISTENER_CLOSED,
     COST_CLIENTS_DISCONNECTED,
     COST_CLIENTS_REFUSED,
-    COST_BRIDGE_MESSAGES,
-    COST_GROUP_MESSAGES,
     COST_CLIENTS_LIMITED,
-    COST_BRIDGE_MESSAGES_DELETED,
-    COST_GROUP_MESSAGES_DELETED,
-    COST_BRIDGE_SESSION_DELETED,
     COST_SESSIONS_LEFT_BEHIND,
     COST_TENANTS_ENDED,
-    COST_HISTORY_MESSAGES_DELETED,
-    COST_HISTORY_HIDDEN,
-    COST_HISTORY_OPEN,
     COST_CLIENT_ID_RESERVED,
     COST_KINDS
 };
-#define COST_KIND_WORDS                                                                        \
-    "listener_closed|clients_disconnected|clients_refused|bridge_messages|group_messages|"     \
-    "clients_limited|bridge_messages_deleted|group_messages_deleted|bridge_session_deleted|"   \
-    "sessions_left_behind|tenants_ended|history_messages_deleted|history_hidden|history_open|" \
+#define COST_KIND_WORDS                                     \
+    "listener_closed|clients_disconnected|clients_refused|" \
+    "clients_limited|"                                      \
+    "sessions_left_behind|tenants_ended|"                   \
     "client_id_reserved"
 const char *cost_kind_name(enum cost_kind kind);
 
 /* Adds to counts, which are {KIND: {NAME: a number above 0}}. */
 void cost_add(json_t *counts, enum cost_kind kind, struct bytes name, uint64_t n);
 /* Returns the counts for these values (setting_values()), with "addresses" as above, and with
- * "history_topics": {NAME: the topic that this node records}. NULL: this node cannot tell. `trial` may be
+ * the reports of the sections. NULL: this node cannot tell. `trial` may be
  * NULL. */
 json_t *cost_count(const struct admin_env *env, const json_t *values, const json_t *trial);
 /* Adds the rows of a trial (cost/census.h) that have one of these kinds. */

@@ -8,6 +8,7 @@
 #include "node/admin/module.h"
 #include "node/admin/reload.h"
 #include "node/admin/settings/drift.h"
+#include "node/admin/settings/section_cost.h"
 #include "node/admin/settings/setting_cost.h"
 #include "node/admin/settings/setting_file.h"
 #include "node/admin/settings/setting_status.h"
@@ -84,11 +85,11 @@ static const struct admin_reload *reload_with_settings(struct admin_env *env)
 {
     const struct admin_conf *conf = &env->conf;
     json_t *pending = env->stored_settings ? setting_values_pending(env->stored_settings) : NULL;
-    const struct admin_reload *r = conf->reload(conf->reload_ctx, pending);
+    const struct admin_reload *r = conf->reload(env, pending);
     env->settings_fault[0] = 0;
     if (pending && !r->follows_cluster) {
         snprintf(env->settings_fault, sizeof env->settings_fault, "%s", r->fault);
-        r = conf->reload(conf->reload_ctx, NULL);
+        r = conf->reload(env, NULL);
     } else if (pending && !setting_file_write(conf->data_dir, pending)) {
         LOG(conf->log, LOG_ERROR, "cluster settings file not written error=\"%s\"", strerror(errno));
     }
@@ -106,6 +107,7 @@ static void *settings_start(struct admin_env *env)
 {
     struct settings_state *s = mem_alloc(sizeof *s);
     env->stored_settings = env->api->settings = s->table = setting_table_new(env, env->api->offload);
+    cost_kind_words_fill();
     env->conf_load = reload_with_settings;
     s->drift = drift_new(env->api);
     return s;

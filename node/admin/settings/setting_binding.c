@@ -43,16 +43,31 @@ static bool is_same(const json_t *a, const json_t *b, const char *member)
     return json_equal(json_object_get(a, member), json_object_get(b, member));
 }
 
+/* Whether the caller has given the secret for this address. An import has to bring both. It fills the gaps of
+ * its file with this node's secrets, so a secret that stays the same is not given. */
+static bool is_given_for(const struct config_change *change, const json_t *secret, bool is_kept,
+                         const json_t *address)
+{
+    if (!json_object_get(change->keys, json_str(secret, "setting")))
+        return false;
+    return change->way == CHANGE_SET || (change->way == CHANGE_IMPORT && !is_kept &&
+                                         json_object_get(change->keys, json_str(address, "setting")));
+}
+
 /* Returns the path of an address that another setting gives to a secret, and that is new to the secret, or
  * NULL. */
-static const char *foreign_address(const char *section, const char *path, const json_t *before, json_t *after)
+static const char *foreign_address(const struct config_change *change, const char *section, const char *path,
+                                   const json_t *before, json_t *after)
 {
     const json_t *secret = json_object_get(after, path);
-    const bool was_in_force = is_same(json_object_get(before, path), secret, "setting");
+    const bool is_kept = is_same(json_object_get(before, path), secret, "value");
+    const bool was_in_force = is_same(json_object_get(before, path), secret, "setting") &&
+                              (is_kept || change->way != CHANGE_IMPORT);
     const char *name;
     json_t *field;
     json_object_foreach (after, name, field)
         if (!is_same(field, secret, "setting") && binding_binds(section, path, name) &&
+            !is_given_for(change, secret, is_kept, field) &&
             !(was_in_force && is_same(json_object_get(before, name), field, "value")))
             return name;
     return NULL;
@@ -68,10 +83,9 @@ char *setting_binding_check(const struct setting_change_view *change)
     const char *path, *address;
     json_object_foreach (after, path, field) {
         snprintf(secret, sizeof secret, "%s.%s", section, path);
-        if (why.n || !change->is_secret(secret) ||
-            (change->is_given && strcmp(json_str(field, "setting"), change->key) == 0))
+        if (why.n || !change->is_secret(secret))
             continue;
-        if ((address = foreign_address(section, path, before, after)))
+        if ((address = foreign_address(change->whole, section, path, before, after)))
             text_printf(
                 &why, "%s: was not given for this %s; remove the secret first, and enter it again afterwards",
                 secret, address);

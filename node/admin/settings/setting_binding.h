@@ -7,11 +7,12 @@
  * file. */
 
 #include "node/admin/kit/json.h"
+#include "node/schema/change_plan.h"
 
 struct setting_change_view {
     const char *key;
-    bool is_given;                /* the caller has sent the value; not so for an undo */
-    const json_t *before, *after; /* all values, see setting_values() */
+    const struct config_change *whole; /* the change that `key` is a part of */
+    const json_t *before, *after;      /* all values, see setting_values() */
     bool (*is_secret)(const char *path);
 };
 

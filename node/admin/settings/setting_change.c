@@ -10,8 +10,6 @@
 #include "node/admin/settings/setting_table.h"
 #include "node/admin/settings/setting_try.h"
 #include "node/admin/timeline/change_list.h"
-#include "node/bridge/conf.h"
-#include "node/core/history/definition.h"
 #include "proto/base/mem.h"
 #include "proto/base/textfile.h"
 
@@ -25,6 +23,7 @@ struct setting_change {
     char *key;
     json_t *state;
     char *warning; /* of its trial, or NULL */
+    struct change_plan plan;
     struct setting_cost cost;
     bool is_set;
     enum err result;
@@ -36,6 +35,7 @@ static void setting_change_free(void *state)
     api_call_free(s->check);
     json_decref(s->state);
     setting_cost_fini(&s->cost);
+    change_plan_fini(&s->plan);
     free(s->key);
     free(s->warning);
     free(s);
@@ -71,6 +71,11 @@ static json_t *exceptions_list(struct api_call *c, const struct setting_change *
     return out;
 }
 
+static const char *warning_of(const struct setting_change *s)
+{
+    return s->warning ? s->warning : json_string_value(json_array_get(s->plan.warnings, 0));
+}
+
 static bool setting_change_answer(struct api_call *c)
 {
     const struct setting_change *s = c->state;
@@ -78,7 +83,7 @@ static bool setting_change_answer(struct api_call *c)
         api_fail(c, 503, "SERVICE_UNAVAILABLE", "It cannot be stored: %s.", err_name(s->result));
     else
         api_reply(c, 200,
-                  json_pack("{so ss*}", "not_in_force", exceptions_list(c, s), "warning", s->warning));
+                  json_pack("{so ss*}", "not_in_force", exceptions_list(c, s), "warning", warning_of(s)));
     return false;
 }
 
@@ -112,45 +117,18 @@ static void dry_run_answer(struct api_call *c, const struct setting_change *s)
         value = json_of_str(setting_shown(s->state));
     api_reply(
         c, 200,
-        setting_cost_put(&s->cost, json_pack("{s[] ss* sb sb so*}", "not_in_force", "warning", s->warning,
+        setting_cost_put(&s->cost, json_pack("{s[] ss* sb sb so*}", "not_in_force", "warning", warning_of(s),
                                              "dry_run", true, "is_set", s->is_set, "value", value)));
 }
 
-/* Returns true if the change sets the key with this last part, alone or in a listener's section. */
-static bool sets_key(const struct setting_change *s, const json_t *section, const char *name)
+static struct change_plan call_plan(const struct api_call *c, const char *key, json_t *state,
+                                    const json_t *reports)
 {
-    const char *dot = strrchr(s->key, '.');
-    return section ? json_object_get(section, name) != NULL : s->is_set && dot && strcmp(dot + 1, name) == 0;
-}
-
-/* A node of an earlier release would leave such a setting out. It would delete the messages that wait for it,
- * or admit clients without their tenant. */
-static bool needs_this_release(const struct setting_change *s)
-{
-    json_t *section = setting_section_masked(s->state);
-    const enum section_kind kind = setting_section_kind(s->key);
-    const bool is_new = sets_key(s, section, "client_attrs") ||
-                        sets_key(s, section, "publisher_properties") ||
-                        (section && (kind == SECTION_GROUP || kind == SECTION_HISTORY ||
-                                     (kind == SECTION_BRIDGE && json_object_get(section, "paused"))));
-    json_decref(section);
-    return is_new;
-}
-
-/* Returns the topic of a history that the change would give another one, and else NULL. The recorded topic
- * counts, and the defined one while no node runs the history. */
-static const char *history_topic_replaced(const struct api_call *c, const struct setting_change *s)
-{
-    if (!s->is_set || setting_section_kind(s->key) != SECTION_HISTORY)
-        return NULL;
-    const char *name = strchr(s->key, '.') + 1, *topic = json_str(s->cost.history_topics, name);
-    const struct history_definition *d =
-        history_definition_find(node_settings(c->env->conf.node), bytes_str(name));
-    topic = topic || !d ? topic : d->topic;
-    json_t *section = setting_section_masked(s->state);
-    const bool is_same = bytes_eq(json_bytes(section, "topic"), bytes_str(topic));
-    json_decref(section);
-    return is_same ? NULL : topic;
+    const struct config_change change = {c->route->body ? CHANGE_SET : CHANGE_UNDO, json_object(), reports};
+    json_put(change.keys, key, json_incref(state));
+    const struct change_plan plan = c->env->conf.change_plan(c->env, &change);
+    json_decref(change.keys);
+    return plan;
 }
 
 static void changes_note(struct api_call *c, const struct setting_change *s)
@@ -167,22 +145,20 @@ static void changes_note(struct api_call *c, const struct setting_change *s)
 static bool setting_change_store(struct api_call *c)
 {
     struct setting_change *s = c->state;
-    const char *older = json_string_value(json_array_get(s->cost.older, 0));
     const json_t *unusable = s->is_set ? setting_cost_unusable_address(&s->cost, s->key) : NULL;
-    const char *recorded = history_topic_replaced(c, s);
+    if (s->plan.needs_reports && !c->api->is_stopping) {
+        change_plan_fini(&s->plan);
+        s->plan = call_plan(c, s->key, s->state, s->cost.reports);
+    }
     if (c->api->is_stopping)
         api_fail(c, 503, "SERVICE_UNAVAILABLE", "The node is stopping.");
     else if (s->warning && json_bool(c->query, "strict", false))
         api_fail(c, 400, "TRIAL_FAILED", "%s", s->warning);
-    else if (older && needs_this_release(s))
-        api_fail(c, 400, "UPDATE_FAILED", "%s: the node %s cannot use this setting: upgrade it first", s->key,
-                 older);
     else if (unusable)
         api_fail(c, 400, "UPDATE_FAILED", "%s.bind: no node can listen on %s: %s", s->key,
                  json_str(unusable, "bind"), json_str(unusable, "fault"));
-    else if (recorded)
-        api_fail(c, 400, "UPDATE_FAILED", "The topic of a history cannot change: this one records %s.",
-                 recorded);
+    else if (s->plan.refusal)
+        api_fail(c, 400, "UPDATE_FAILED", "%s", s->plan.refusal);
     else if (is_dry_run(c))
         dry_run_answer(c, s);
     if (c->status)
@@ -198,7 +174,7 @@ static bool setting_change_count(struct api_call *c)
 {
     struct setting_change *s = c->state;
     const bool sets_listener = s->is_set && setting_section_kind(s->key) == SECTION_LISTENER;
-    c->is_waiting = !c->api->is_stopping && (is_dry_run(c) || sets_listener || needs_this_release(s)) &&
+    c->is_waiting = !c->api->is_stopping && (is_dry_run(c) || sets_listener || s->plan.needs_reports) &&
                     setting_cost_begin(&s->cost, c->api,
                                        json_pack("{s{sO} sb}", "settings", s->key, s->state, "skips_clients",
                                                  !is_dry_run(c)),
@@ -209,45 +185,42 @@ static bool setting_change_count(struct api_call *c)
     return true;
 }
 
-/* Returns why the key cannot have the state, from malloc(), or NULL. Marks the state as bound. */
-static char *setting_change_check(struct api_call *c, const char *key, json_t *state)
+/* Marks the state as bound. Fails the call if the plan has a refusal. */
+static struct change_plan setting_change_plan(struct api_call *c, const char *key, json_t *state)
 {
-    const struct admin_conf *conf = &c->env->conf;
     const json_t *old = setting_state(c->api->settings, key);
     json_t *before = setting_values(c->api->settings, NULL, NULL);
     json_t *after = setting_values(c->api->settings, key, state);
-    const struct setting_change_view change = {key, c->route->body != NULL, before, after,
-                                               conf->key_is_secret};
+    const struct setting_change_view change = {.key = key, .before = before, .after = after};
     if (setting_is_set(state) && (json_bool(old, "bound", false) || setting_binding_has_moved(&change)))
         json_put(state, "bound", json_true());
-    json_t *values = setting_values(c->api->settings, key, state);
-    char *fault = conf->settings_check(conf->reload_ctx, values, key);
-    fault = fault ? fault : setting_binding_check(&change);
-    json_decref(values);
     json_decref(after);
     json_decref(before);
-    return fault;
+    const struct change_plan plan = call_plan(c, key, state, NULL);
+    if (plan.refusal)
+        api_fail(c, 400, "UPDATE_FAILED", "%s", plan.refusal);
+    return plan;
 }
 
 bool setting_change_is_valid(struct api_call *c, const char *key, json_t *state)
 {
-    char *fault = setting_change_check(c, key, state);
-    const bool is_valid = !fault;
-    if (fault)
-        api_fail(c, 400, "UPDATE_FAILED", "%s", fault);
-    free(fault);
+    struct change_plan plan = setting_change_plan(c, key, state);
+    const bool is_valid = !plan.refusal;
+    change_plan_fini(&plan);
     return is_valid;
 }
 
 void setting_change(struct api_call *c, const char *key, json_t *state)
 {
-    if (!setting_change_is_valid(c, key, state)) {
+    struct change_plan plan = setting_change_plan(c, key, state);
+    if (plan.refusal) {
+        change_plan_fini(&plan);
         json_decref(state);
         return;
     }
     struct setting_change *s = c->state = mem_zalloc(sizeof *s);
     *s = (struct setting_change){
-        .call = c, .key = mem_text(key), .state = state, .is_set = setting_is_set(state)};
+        .call = c, .key = mem_text(key), .state = state, .plan = plan, .is_set = setting_is_set(state)};
     c->state_free = setting_change_free;
     c->is_waiting = c->route->method == API_PUT && setting_try_begin(c, s->key, state, &s->warning);
     if (c->is_waiting)
@@ -273,8 +246,9 @@ json_t *setting_section_of_call(struct api_call *c, const char *key)
     const json_t *before = setting_state(c->api->settings, key);
     json_t *section = section_read(c), *state = NULL;
     struct text why = {0};
-    if (setting_section_kind(key) == SECTION_BRIDGE) /* earlier releases take no URL */
-        bridge_urls_resolve(section);
+    const struct setting_section *parent = setting_member_section(key);
+    if (parent && parent->normalize)
+        parent->normalize(section);
     if (!json_is_object(section))
         api_fail(c, 400, "UPDATE_FAILED", "value: must be a JSON object with the keys of the section");
     else if (json_dumpb(section, NULL, 0, JSON_COMPACT) > SETTING_VALUE_MAX)

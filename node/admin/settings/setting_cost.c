@@ -5,6 +5,7 @@
 #include "node/admin/fan.h"
 #include "node/admin/kit/text.h"
 #include "node/admin/settings/cost_count.h"
+#include "node/admin/settings/section_cost.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
 #include "proto/base/mem.h"
@@ -63,7 +64,7 @@ static void part_add(struct setting_cost *cost, const char *node, const json_t *
         if (strchr(name, ':') && json_str(n, "bind") &&
             (!json_str(n, "fault") || !json_object_get(cost->addresses, name)))
             json_put(cost->addresses, name, json_incref(n));
-    json_object_update(cost->history_topics, json_object_get(counts, "history_topics"));
+    section_costs_merge(cost->counts, cost->reports, counts);
 }
 
 const json_t *setting_cost_unusable_address(const struct setting_cost *cost, const char *key)
@@ -84,15 +85,12 @@ struct cost_question {
 
 static void on_cost_answer(void *arg, enum err e, struct bytes text)
 {
-    enum { STATUS_UNKNOWN_CALL = 501 };
     struct cost_question *q = arg;
     struct setting_cost *cost = q->cost;
     json_t *answer = e == OK && text.n ? json_loadb((const char *)text.p, text.n, 0, NULL) : NULL;
     part_add(cost, q->node, answer);
     if (e == OK && !json_object_get(answer, "trial"))
         fan_name_put(cost->too_old, q->node);
-    if (e == OK && (!text.n || json_int(answer, "status", 0) == STATUS_UNKNOWN_CALL))
-        fan_name_put(cost->older, q->node);
     json_decref(answer);
     free(q->node);
     free(q);
@@ -123,9 +121,8 @@ bool setting_cost_begin(struct setting_cost *cost, struct api *api, json_t *chan
                                   .too_old = json_array(),
                                   .counts = json_object(),
                                   .not_counted = json_array(),
-                                  .older = json_array(),
                                   .addresses = json_object(),
-                                  .history_topics = json_object(),
+                                  .reports = json_object(),
                                   .waiting = 1};
     for (size_t i = 0; api->peers && i < json_array_size(others); i++) {
         struct cost_question *q = mem_alloc(sizeof *q);
@@ -152,9 +149,8 @@ void setting_cost_fini(struct setting_cost *cost)
     json_decref(cost->too_old);
     json_decref(cost->counts);
     json_decref(cost->not_counted);
-    json_decref(cost->older);
     json_decref(cost->addresses);
-    json_decref(cost->history_topics);
+    json_decref(cost->reports);
 }
 
 static json_t *cost_text(enum cost_kind kind, const char *name, long long n)
@@ -167,50 +163,33 @@ static json_t *cost_text(enum cost_kind kind, const char *name, long long n)
     case COST_CLIENTS_REFUSED:
         return json_sprintf("clients of the listener %s that may be refused at their next login: %lld", name,
                             n);
-    case COST_BRIDGE_MESSAGES:
-        return json_sprintf("messages that lose the bridge %s, and are deleted unless it comes back: %lld",
-                            name, n);
     case COST_CLIENTS_LIMITED:
         return json_sprintf("clients that get a stricter %s at their next login: %lld", name, n);
-    case COST_BRIDGE_MESSAGES_DELETED:
-        return json_sprintf("waiting messages that the bridge %s may delete for good: %lld", name, n);
-    case COST_GROUP_MESSAGES_DELETED:
-        return json_sprintf("waiting jobs of the group %s that are deleted sooner, possibly at once: %lld",
-                            name, n);
-    case COST_BRIDGE_SESSION_DELETED:
-        return json_sprintf("the bridge %s deletes all messages that wait for it at the other broker", name);
     case COST_SESSIONS_LEFT_BEHIND:
         return json_sprintf("old sessions whose clients get new ones, without the queued messages: %lld", n);
     case COST_TENANTS_ENDED:
         return json_sprintf(
             "tenants are no longer isolated: clients of the listener %s can reach the topics of all tenants",
             name);
-    case COST_HISTORY_MESSAGES_DELETED:
-        return json_sprintf("messages of the history %s that are deleted sooner, possibly at once: %lld",
-                            name, n);
-    case COST_HISTORY_HIDDEN:
-        return json_sprintf(
-            "readers within the new filter no longer get the past of the history %s, even by position", name);
-    case COST_HISTORY_OPEN:
-        return json_sprintf("every user whom the ACL allows may read the history %s", name);
     case COST_CLIENT_ID_RESERVED:
-        return json_sprintf(
-            "clients that are refused and lose their session, as the id %s becomes reserved: %lld", name, n);
-    case COST_GROUP_MESSAGES:
     case COST_KINDS:
         break;
     }
-    return json_sprintf("jobs that lose the group %s, and are deleted unless it comes back: %lld", name, n);
+    return json_sprintf(
+        "clients that are refused and lose their session, as the id %s becomes reserved: %lld", name, n);
 }
 
-static json_t *setting_cost_rows(const struct setting_cost *cost)
+json_t *setting_cost_rows(const json_t *counts)
 {
     json_t *rows = json_array(), *n;
     const char *name;
-    for (enum cost_kind kind = 0; kind < COST_KINDS; kind++)
-        json_object_foreach (json_object_get(cost->counts, cost_kind_name(kind)), name, n)
+    for (enum cost_kind kind = 0; kind < COST_KINDS; kind++) {
+        json_object_foreach (json_object_get(counts, cost_kind_name(kind)), name, n)
             json_push(rows, json_pack("{ss ss sO so}", "kind", cost_kind_name(kind), "name", name, "count", n,
                                       "text", cost_text(kind, name, json_integer_value(n))));
+        section_cost_rows_add(rows, counts, cost_kind_name(kind));
+    }
+    section_cost_rows_add(rows, counts, NULL);
     return rows;
 }
 
@@ -229,7 +208,7 @@ static void counted_clients_name(json_t *rows, const struct trial_rows *found)
 
 json_t *setting_cost_put(const struct setting_cost *cost, json_t *answer)
 {
-    json_t *rows = setting_cost_rows(cost),
+    json_t *rows = setting_cost_rows(cost->counts),
            *found = trial_rows_json(&cost->rows, ROW_STRANGERS, ROW_LOGIN_UNKNOWN);
     counted_clients_name(rows, &cost->rows);
     json_array_extend(rows, found);

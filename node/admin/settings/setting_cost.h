@@ -28,9 +28,8 @@ struct setting_cost {
     json_t *too_old; /* the names of the nodes that run no trial */
     json_t *counts;
     json_t *not_counted; /* the names of the nodes whose part is missing */
-    json_t *older;       /* the names of those among them that run an earlier release */
     json_t *addresses;   /* {ID: {"bind", "fault"}}: of a node that can open the address, if there is one */
-    json_t *history_topics; /* {NAME: the topic that the history records} */
+    json_t *reports;     /* for config_change.reports */
     uint32_t waiting;
 };
 
@@ -43,6 +42,8 @@ void setting_cost_wake(void *call);
 void setting_cost_fini(struct setting_cost *cost); /* also of zeros */
 /* Adds the COST_FIELDS to an answer, and returns that. */
 json_t *setting_cost_put(const struct setting_cost *cost, json_t *answer);
+/* Returns [{"kind", "name", "count", "text"}]. */
+json_t *setting_cost_rows(const json_t *counts);
 /* Returns {"bind", "fault"} if the listener of this key would get an address that no node can open, and else
  * NULL. Nodes that have not answered, or whose files override the address, do not count. */
 const json_t *setting_cost_unusable_address(const struct setting_cost *cost, const char *key);

@@ -14,6 +14,7 @@
 /* Initialize it with zeros. */
 struct setting_import {
     json_t *states;   /* {KEY: state} of the file */
+    json_t *taken;    /* {KEY: state} that the import stores */
     json_t *left_out; /* {KEY: why} */
 };
 
@@ -24,6 +25,8 @@ void setting_import_judge(struct setting_import *i, const struct admin_env *env)
 bool setting_import_leaves_out(const struct setting_import *i, struct bytes entry);
 /* Appends a line for each setting that is left out. */
 void setting_import_report(const struct setting_import *i, struct text *out);
+/* Brings the stored entries into force, and appends a line for each warning. */
+void setting_import_apply(const struct setting_import *i, struct admin_env *env, struct text *cautions);
 void setting_import_fini(struct setting_import *i);
 
 #endif

@@ -32,8 +32,7 @@ const char *setting_listener_key(char out[SETTING_KEY_MAX + 1], const char *id)
     return out;
 }
 
-/* Finds a listener that waits for its address: that of the section, or any if `key` is NULL. */
-static bool unbound_find(const struct admin_env *env, const char *key, struct io_listener_info *l)
+bool setting_unbound_find(const struct admin_env *env, const char *key, struct io_listener_info *l)
 {
     for (uint32_t i = 0; i < io_listeners(env->conf.io); i++) {
         char section[SETTING_KEY_MAX + 1];
@@ -48,7 +47,7 @@ static void section_status_find(json_t *row, const struct admin_env *env, const 
 {
     const char *override = json_str(env->conf.setting_overrides, key);
     struct io_listener_info l;
-    if (unbound_find(env, key, &l))
+    if (setting_unbound_find(env, key, &l))
         status_set(row, "failed", l.bind_fault);
     else
         status_set(row, override ? "overridden" : "in_force", override);
@@ -120,7 +119,8 @@ const struct alarm_help setting_alarms[] = {
 void setting_alarms_check(struct admin_env *env, uint64_t wall_ms)
 {
     struct io_listener_info l;
-    if (!*env->settings_fault && !json_object_size(env->conf.setting_faults) && !unbound_find(env, NULL, &l))
+    if (!*env->settings_fault && !json_object_size(env->conf.setting_faults) &&
+        !setting_unbound_find(env, NULL, &l))
         return;
     json_t *rows = setting_status_rows(env);
     for (size_t i = 0; i < json_array_size(rows); i++) {

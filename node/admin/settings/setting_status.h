@@ -23,5 +23,7 @@ const char *setting_shown(const json_t *state);
 json_t *setting_status_rows(const struct admin_env *env);
 /* Raises an alarm for each setting that has failed. */
 void setting_alarms_check(struct admin_env *env, uint64_t wall_ms);
+/* Finds a listener that waits for its address: that of the section, or any if `key` is NULL. */
+bool setting_unbound_find(const struct admin_env *env, const char *key, struct io_listener_info *l);
 
 #endif

@@ -2,13 +2,12 @@
 #include "node/admin/settings/setting_table.h"
 
 #include "node/admin/command/dump.h"
+#include "node/admin/module.h"
 #include "node/admin/reload.h"
 #include "node/admin/secrets/export_secrets.h"
 #include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_file.h"
-#include "node/admin/settings/setting_former.h"
 #include "node/admin/settings/setting_guard.h"
-#include "node/bridge/bridge_manager.h"
 #include "node/kit/hlc.h"
 #include "node/kit/merge.h"
 #include "proto/base/check.h"
@@ -120,20 +119,11 @@ json_t *setting_values_of(json_t *states)
     return sorted;
 }
 
-json_t *setting_values(const struct setting_table *t, const char *key, const json_t *state)
-{
-    json_t *keys =
-        key ? json_pack("{so}", key, state ? json_deep_copy(state) : json_pack("{sb}", "unset", true)) : NULL;
-    json_t *values = setting_values_with(t, keys);
-    json_decref(keys);
-    return values;
-}
-
-json_t *setting_values_with(const struct setting_table *t, json_t *keys)
+json_t *setting_values_with(const struct setting_table *t, json_t *changes)
 {
     json_t *states = setting_states(t), *defaults = setting_defaults(t), *state;
     const char *key;
-    json_object_foreach (keys, key, state) {
+    json_object_foreach (changes, key, state) {
         if (setting_is_set(state))
             json_put(states, key, json_incref(state));
         else
@@ -148,6 +138,13 @@ json_t *setting_values_with(const struct setting_table *t, json_t *keys)
     return values;
 }
 
+json_t *setting_values(const struct setting_table *t, const char *key, const json_t *state)
+{
+    json_t *changes = key ? json_pack("{sO}", key, state) : NULL, *values = setting_values_with(t, changes);
+    json_decref(changes);
+    return values;
+}
+
 json_t *setting_values_pending(const struct setting_table *t)
 {
     json_t *values = setting_values(t, NULL, NULL), *in_file = setting_file_read(t->env->conf.data_dir);
@@ -158,20 +155,24 @@ json_t *setting_values_pending(const struct setting_table *t)
     return is_same ? NULL : values;
 }
 
-/* A bridge's former topics can change without its value: the node may have missed a change and its undo. */
-void setting_table_apply(struct setting_table *t)
+bool setting_table_apply(struct setting_table *t)
 {
-    struct bridge_manager *bridges = t->env->stored_settings ? t->env->conf.bridges : NULL;
-    if (bridges)
-        bridge_manager_former_set(bridges, setting_former_by_bridge(t->records));
+    if (!t->env->stored_settings)
+        return false;
+    sections_each (s)
+        if (s->before_apply)
+            s->before_apply(t->env, t->records);
     json_t *pending = setting_values_pending(t);
-    if (!pending)
-        t->env->settings_fault[0] = 0;
-    else if (t->env->stored_settings)
-        admin_reload(t->env);
-    if (bridges)
-        bridge_manager_former_apply(bridges);
+    const bool reloads = pending != NULL;
     json_decref(pending);
+    if (reloads)
+        admin_reload(t->env);
+    else
+        t->env->settings_fault[0] = 0;
+    sections_each (s)
+        if (s->after_apply)
+            s->after_apply(t->env);
+    return reloads;
 }
 
 /* ---- the store ---- */
@@ -286,8 +287,9 @@ void setting_put(struct setting_table *t, const char *key, json_t *state,
     struct change *c = change_new(&t->changes);
     const json_t *old = setting_record(t, key);
     const uint64_t stamp = node_stamp(node, own_now_ms());
-    if (setting_section_kind(key) == SECTION_BRIDGE)
-        state = setting_former_add(state, json_object_get(old, "now"), stamp);
+    const struct setting_section *section = setting_member_section(key);
+    if (section && section->state_amend)
+        state = section->state_amend(state, json_object_get(old, "now"), stamp);
     json_t *record =
         json_pack("{sI sI so so}", "stamp", (json_int_t)stamp, "node", (json_int_t)(node_tag(node) >> 1),
                   "now", state, "before", undo_state_new(old));
@@ -429,7 +431,7 @@ void setting_restore(struct store_batch *batch, struct bytes key, struct bytes s
 }
 
 /* An import is the last change of the keys that it alters. The other keys keep the undo that they had. */
-void setting_table_load_imported(struct setting_table *t)
+bool setting_table_load_imported(struct setting_table *t)
 {
     struct change *c = change_new(&t->changes);
     json_t *earlier = json_copy(t->records), *record;
@@ -446,8 +448,9 @@ void setting_table_load_imported(struct setting_table *t)
         setting_store(&c->batch, bytes_str(key), record);
     }
     json_decref(earlier);
-    setting_table_apply(t);
+    const bool has_reloaded = setting_table_apply(t);
     change_submit(c, NULL, NULL);
+    return has_reloaded;
 }
 
 /* ---- life ---- */

@@ -13,7 +13,7 @@
  * itself has "why", a sentence for the operator.
  * An unset state may have "default": the value that an upgrade has kept (node/app/migration.h). Releases up
  * to 0.4.0 store it and pass it on, and take the key as unset.
- * The state of a bridge may have "former": the shared entries of node/bridge/former_topics.h.
+ * A section may add to the states of its members: see setting_section.state_amend.
  * An export has only the state of each key that is set. */
 
 #include "node/admin/kit/text.h"
@@ -45,8 +45,9 @@ json_t *setting_values_with(const struct setting_table *t, json_t *keys);
 json_t *setting_values_of(json_t *states);
 /* Returns the values if they differ from those of the file, and else NULL. */
 json_t *setting_values_pending(const struct setting_table *t);
-/* Reloads the configuration if values are pending. Does nothing while the node stops. */
-void setting_table_apply(struct setting_table *t);
+/* Reloads the configuration if values are pending, and then returns true. Does nothing while the node stops.
+ */
+bool setting_table_apply(struct setting_table *t);
 
 /* Borrowed. NULL: the key was never set. */
 const json_t *setting_record(const struct setting_table *t, const char *key);
@@ -76,7 +77,7 @@ bool setting_is_stored(struct store_reader *reader, struct bytes key);
 bool setting_is_sound(struct bytes key, struct bytes state);
 /* Adds a sound entry to the batch of an import. Any thread. */
 void setting_restore(struct store_batch *batch, struct bytes key, struct bytes state, uint64_t stamp);
-/* Such a batch has been stored. */
-void setting_table_load_imported(struct setting_table *t);
+/* Such a batch has been stored. Returns the result of setting_table_apply(). */
+bool setting_table_load_imported(struct setting_table *t);
 
 #endif

@@ -18,7 +18,8 @@ struct setting_try {
 
 static bool key_names_server(const char *key)
 {
-    return setting_section_kind(key) == SECTION_LOGIN || setting_section_kind(key) == SECTION_USER_SOURCE ||
+    const struct setting_section *section = setting_member_section(key);
+    return setting_section_kind(key) == SECTION_LOGIN || (section && section->try_server) ||
            fnmatch("auth*.http.*", key, 0) == 0 || fnmatch("authentication.jwt.jwks_*", key, 0) == 0;
 }
 

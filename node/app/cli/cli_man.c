@@ -190,8 +190,8 @@ static void yaml_put(FILE *out)
           "<name> is "
           "default, or a name of your choice.\n",
           out);
-    for (size_t i = 0; i < config_keys_n; i++) {
-        const struct config_key *key = &config_keys[i];
+    for (size_t i = 0; i < config_keys_n(); i++) {
+        const struct config_key *key = &config_keys()[i];
         if (!is_same_section(before, key->path)) {
             char section[64];
             snprintf(section, sizeof section, "%.*s", (int)strcspn(key->path, "."), key->path);

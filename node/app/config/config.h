@@ -17,6 +17,7 @@
 #include "node/auth/hook_dialect.h"
 #include "node/rights/acl.h"
 #include "node/core/settings.h"
+#include "node/schema/section.h"
 #include "proto/base/err.h"
 #include "proto/base/log.h"
 #include "storage/store.h"
@@ -399,6 +400,12 @@ struct config_listener {
     struct config_websocket ws; /* ws and wss */
 };
 
+struct config_section {
+    const struct setting_section *of; /* NULL ends the list */
+    const char *text;                 /* JSON, checked */
+    void *parsed;
+};
+
 struct config_item;
 
 struct config {
@@ -420,17 +427,10 @@ struct config {
     const char *rules;                          /* JSON, checked, see node/rules/admin/rule_registry.h */
     const char *connectors, *actions, *sources; /* the same */
     bool rules_link_local;
-    const char *shared_groups;           /* JSON, checked */
-    const struct group_settings *groups; /* made of shared_groups */
-    uint32_t groups_n;
+    struct config_section sections[SECTIONS_MAX + 1]; /* in the order of sections_list() */
 
-    const char *histories; /* JSON, checked */
-    struct history_definition *history_definitions;
-    uint32_t histories_n;
-
-    const char *user_sources;                   /* JSON, checked, see node/io/sources/source_conf.h */
+    const char *user_sources;                   /* the text of that section */
     bool has_user_sources, has_source_users;    /* one is enabled; one checks passwords */
-    const char *bridges;                        /* JSON, checked, see node/bridge/conf.h */
     const char *plugins_dir, *plugins, *exhook; /* JSON, checked, see node/plugins/supervisor/conf.h */
     const char *auto_subscribe_topics;          /* checked */
     struct config_overload overload;
@@ -460,6 +460,8 @@ struct config {
 
 /* "tcp", "ssl", "ws", "wss", "unix". */
 const char *config_listener_kind_name(enum config_listener_kind kind);
+/* A module must bring the section. */
+const struct config_section *config_section_find(const struct config *conf, const char *key);
 /* Tokens are looked at: there is a file to check them with. */
 bool config_has_jwt(const struct config *conf);
 /* The listener has a certificate, or pre-shared keys. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_build.h"
 
+#include "node/admin/module.h"
 #include "node/app/config/config_suggest.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
@@ -30,7 +31,7 @@ struct config_item *config_build_item(struct config_build *b, const char *path)
 
 bool config_build_tries(const struct config_build *b, const char *path)
 {
-    return b->source->tried_key && strcmp(b->source->tried_key, path) == 0;
+    return json_object_get(b->source->tried, path) != NULL;
 }
 
 struct config_item *config_build_listener_item(struct config_build *b, size_t listener, const char *suffix)
@@ -71,8 +72,8 @@ static void listener_add(struct config_build *b, enum config_listener_kind kind,
     l->id = config_arena_printf(conf->arena, "%s:%s", word, name);
     l->ssl.cert = l->ssl.key = l->ssl.cacert = l->ssl.crl = "";
     l->ssl.certfile = l->ssl.keyfile = l->ssl.cacertfile = l->ws.mqtt_path = "";
-    for (size_t i = 0; i < config_keys_n; i++) {
-        const struct config_key *key = &config_keys[i];
+    for (size_t i = 0; i < config_keys_n(); i++) {
+        const struct config_key *key = &config_keys()[i];
         if (!config_key_is_named(key) || config_key_kind(key) != kind)
             continue;
         const char *rest = strchr(key->path, '>') + 2;
@@ -87,9 +88,11 @@ void config_build_init(struct config_build *b, const struct config_source *sourc
     *b = (struct config_build){.source = source, .report = report};
     b->conf = mem_zalloc(sizeof *b->conf);
     b->conf->arena = config_arena_new();
-    for (size_t i = 0; i < config_keys_n; i++) {
-        if (!config_key_is_named(&config_keys[i]))
-            item_add(b, &config_keys[i], config_keys[i].path, SIZE_MAX, config_keys[i].def);
+    for (size_t i = 0; sections_list()[i]; i++)
+        b->conf->sections[i].of = sections_list()[i];
+    for (size_t i = 0; i < config_keys_n(); i++) {
+        if (!config_key_is_named(&config_keys()[i]))
+            item_add(b, &config_keys()[i], config_keys()[i].path, SIZE_MAX, config_keys()[i].def);
     }
     for (int kind = LISTENER_TCP; kind <= LISTENER_UNIX; kind++)
         listener_add(b, (enum config_listener_kind)kind, "default");
@@ -165,17 +168,25 @@ static bool is_trimmed_key(const struct config_key *key)
     return false;
 }
 
+static bool is_being_set(const struct config_build *b, const char *path)
+{
+    const char *key;
+    json_t *state;
+    json_object_foreach (b->source->tried, key, state)
+        if (json_object_get(b->stored, key) && bytes_starts(bytes_str(path), bytes_str(key)))
+            return true;
+    return false;
+}
+
 /* Returns the text without its padding. A new cluster setting is refused instead, because nodes of release
  * 0.3.0 would use it as it is. */
 static const char *padding_judge(struct config_build *b, const struct config_item *item, const char *text)
 {
-    const char *tried = b->source->tried_key;
     const struct bytes trimmed = padding_trim(bytes_str(text));
     /* An empty URL turns its check off, so a text that is all padding stays. */
     if (!trimmed.n || trimmed.n == strlen(text) || !is_trimmed_key(item->key))
         return text;
-    if (item->origin == CONFIG_FROM_CLUSTER && tried && json_object_get(b->stored, tried) &&
-        bytes_starts(bytes_str(item->path), bytes_str(tried)))
+    if (item->origin == CONFIG_FROM_CLUSTER && is_being_set(b, item->path))
         config_report_add(b->report, CONFIG_ERROR, item->where, item->path, PADDING_FAULT);
     else
         config_report_add(b->report, CONFIG_WARNING, item->where, item->path,

@@ -36,7 +36,7 @@ bool config_build_listener(struct config_build *b, const char *where, const char
 void config_build_unknown(struct config_build *b, enum config_origin origin, const char *where,
                           const char *path);
 
-/* Whether the cluster setting of this key is the one that is being checked: see config_source.tried_key. */
+/* Whether the cluster setting of this key is being checked: see config_source.tried. */
 bool config_build_tries(const struct config_build *b, const char *path);
 
 /* Step 2 and 3: the YAML file and the environment. */

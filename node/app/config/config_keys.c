@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_keys.h"
 
+#include "node/admin/module.h"
 #include "node/app/keys/access.h"
 #include "node/app/keys/backup.h"
 #include "node/app/keys/cluster.h"
@@ -12,6 +13,8 @@
 #include "node/app/keys/service.h"
 #include "node/app/keys/watch.h"
 #include "proto/base/check.h"
+
+#include <pthread.h>
 
 /* clang-format off */
 
@@ -57,6 +60,17 @@ static const char *const piggybacks[] = {"multiple", "single", NULL};
 #define PEM      CONFIG_F_PEM
 #define SOFT     CONFIG_F_SOFT
 
+#define ACCESS            SETTING_ACCESS
+#define DENIES            (SETTING_ACCESS | SETTING_DENIES_IF_FAILED)
+#define PER_NODE          SETTING_PER_NODE
+#define COPIED            SETTING_COPIED_AT_JOIN
+#define UNCOMPARED_IN_0_3 SETTING_UNCOMPARED_IN_0_3
+#define SINCE_0_4         SETTING_SINCE_0_4
+#define SINCE_0_5         SETTING_SINCE_0_5
+#define OWN_API           SETTING_OWN_API
+#define SWITCHED          SETTING_SWITCH
+#define TLS_KEY           SETTING_TLS
+
 #define MS_S   1000ull
 #define MS_H   (3600 * MS_S)
 #define MS_D   (24 * MS_H)
@@ -75,7 +89,7 @@ static const char *const piggybacks[] = {"multiple", "single", NULL};
      .def = def_, .min = min_, .max = max_, .choices = choices_, .meaning = meaning_,    \
      .when = when_, .example = example_}
 
-const struct config_key config_keys[] = {
+static const struct config_key own_keys[] = {
     NODE_KEYS,
     ENABLE_KEY("listeners.tcp.<name>.", "Set it to false to close the port for clients without TLS."),
     LISTENER_KEYS("listeners.tcp.<name>.", "127.0.0.1:1883", "0.0.0.0:1883"),
@@ -99,8 +113,52 @@ const struct config_key config_keys[] = {
     BACKUP_KEYS,
     SERVICE_KEYS,
 };
-const size_t config_keys_n = array_len(config_keys);
 /* clang-format on */
+
+static struct config_key all_keys[array_len(own_keys) + SECTIONS_MAX];
+static size_t all_keys_n;
+
+static void section_keys_add(const char *next_key)
+{
+    for (size_t i = 0; sections_list()[i]; i++) {
+        const struct setting_section *s = sections_list()[i];
+        if (bytes_eq(bytes_str(s->precedes), bytes_str(next_key)))
+            all_keys[all_keys_n++] = (struct config_key){
+                .path = s->key,
+                .type = CONFIG_STRING,
+                .flags = RELOAD | TREE | s->flags | (s->flags & SETTING_SECRETS ? SECRET : 0),
+                .offset = offsetof(struct config, sections[0].text) + i * sizeof(struct config_section),
+                .def = "",
+                .max = MB,
+                .meaning = s->meaning,
+                .when = s->when,
+                .example = s->example,
+                .section = s};
+    }
+}
+
+static void all_keys_collect(void)
+{
+    for (size_t i = 0; i < array_len(own_keys); i++) {
+        section_keys_add(own_keys[i].path);
+        all_keys[all_keys_n++] = own_keys[i];
+    }
+    section_keys_add(NULL);
+    CHECK(!sections_list()[all_keys_n - array_len(own_keys)]); /* else a section precedes an unknown key */
+}
+
+const struct config_key *config_keys(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, all_keys_collect);
+    return all_keys;
+}
+
+size_t config_keys_n(void)
+{
+    config_keys();
+    return all_keys_n;
+}
 
 #define NAME_MARK "<name>"
 
@@ -138,9 +196,9 @@ bool config_path_matches(const char *pattern, const char *path, enum config_matc
 
 const struct config_key *config_key_find(const char *path)
 {
-    for (size_t i = 0; i < config_keys_n; i++) {
-        if (config_path_matches(config_keys[i].path, path, MATCH_WHOLE))
-            return &config_keys[i];
+    for (size_t i = 0, n = config_keys_n(); i < n; i++) {
+        if (config_path_matches(all_keys[i].path, path, MATCH_WHOLE))
+            return &all_keys[i];
     }
     return NULL;
 }
@@ -149,8 +207,8 @@ bool config_key_is_section(const char *path)
 {
     if (*path == 0)
         return true;
-    for (size_t i = 0; i < config_keys_n; i++) {
-        if (config_path_matches(config_keys[i].path, path, MATCH_PREFIX))
+    for (size_t i = 0, n = config_keys_n(); i < n; i++) {
+        if (config_path_matches(all_keys[i].path, path, MATCH_PREFIX))
             return true;
     }
     return false;

@@ -50,7 +50,7 @@ enum config_flag {
 struct config_key {
     const char *path;
     enum config_type type;
-    uint32_t flags;
+    uint32_t flags;  /* enum config_flag and enum setting_flag */
     size_t offset;   /* in struct config, or in struct config_listener when the path has <name> */
     const char *def; /* the default as one would write it in the file */
     uint64_t min, max;
@@ -58,10 +58,12 @@ struct config_key {
     const char *meaning; /* what it does: begins with a small letter, no full stop; shown as a sentence */
     const char *when;    /* when to change it: whole sentences */
     const char *example; /* another value than the default, as one would write it in the file */
+    const struct setting_section *section; /* NULL: no module brings the key */
 };
 
-extern const struct config_key config_keys[];
-extern const size_t config_keys_n;
+/* The table has a row for each section of a module, so modules_set() comes first. */
+const struct config_key *config_keys(void);
+size_t config_keys_n(void);
 
 enum { CONFIG_NAME_MAX = 64, CONFIG_PATH_MAX = 192, CONFIG_ENV_MAX = 256 };
 
@@ -76,6 +78,11 @@ enum config_listener_kind config_key_kind(const struct config_key *key);
 static inline bool config_key_takes_list(const struct config_key *key)
 {
     return key->type == CONFIG_LIST || key->type == CONFIG_SET || key->flags & CONFIG_F_RULES;
+}
+
+static inline bool config_key_names_files(const struct config_key *key)
+{
+    return key->type == CONFIG_PATH || key->flags & CONFIG_F_PATHS;
 }
 
 /* False for what must be given: the address of a listener that is not named default. */

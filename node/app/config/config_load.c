@@ -137,7 +137,7 @@ struct config *config_load(const struct config_source *source, struct config_rep
     node_places_follow(&b);
     tildes_refuse(&b);
     for (size_t i = 0; i < source->pins_n; i++)
-        config_build_set(&b, CONFIG_FROM_ENV, "kept", source->pins[i].path, source->pins[i].text);
+        config_build_set(&b, CONFIG_FROM_PIN, "kept", source->pins[i].path, source->pins[i].text);
     bool goes_on = source->files == CONFIG_ERRORS_IGNORED;
     /* Checks of values with each other would only repeat what is wrong with one of them. */
     if (report->errors == 0 || goes_on)
@@ -164,6 +164,9 @@ void config_free(struct config *conf)
 {
     if (!conf)
         return;
+    for (const struct config_section *s = conf->sections; s->of; s++)
+        if (s->parsed)
+            s->of->free(s->parsed);
     config_arena_free(conf->arena);
     json_decref(conf->setting_faults);
     json_decref(conf->setting_overrides);

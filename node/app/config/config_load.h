@@ -33,12 +33,12 @@ struct config_source {
     size_t pins_n;
     /* The cluster settings, see config_stored.h. NULL: those of the file in the data directory. */
     const struct json_t *stored;
-    const struct json_t *switches; /* {NAME: is on} of those that differ from their file; may be NULL */
-    const char *tried_key;  /* one of them that counts over file and environment, so that it is checked */
+    struct json_t *tried;   /* {KEY: anything} of those that count over file and environment, to be checked */
     bool is_all_or_nothing; /* one that cannot be used is an error */
     bool may_be_new_member; /* with clustering on, a node without a store has yet to get them */
     bool is_restore;        /* they will come from a backup */
-    const struct config *running; /* of a reload: only its incomplete listeners may be incomplete */
+    const struct json_t *switches; /* {NAME: is on} of those that differ from their file; may be NULL */
+    const struct config *running;  /* of a reload: only its incomplete listeners may be incomplete */
 };
 
 enum { CONFIG_FILE_BYTES_MAX = 1 << 20 };
@@ -55,7 +55,16 @@ void config_free(struct config *conf); /* NULL is fine */
 struct json_t *config_yaml_map(const char *text);
 
 /* Where a value came from. */
-enum config_origin { CONFIG_FROM_DEFAULT, CONFIG_FROM_FILE, CONFIG_FROM_ENV, CONFIG_FROM_CLUSTER };
+enum config_origin {
+    CONFIG_FROM_DEFAULT,
+    CONFIG_FROM_FILE,
+    CONFIG_FROM_ENV,
+    CONFIG_FROM_CLUSTER,
+    CONFIG_FROM_SWITCH,
+    CONFIG_FROM_MEMBERSHIP, /* covey cluster init or join has chosen the value */
+    CONFIG_FROM_COPY,       /* the node has copied the value from a member when it joined */
+    CONFIG_FROM_PIN,
+};
 
 /* The line of a key or list element inside a value of maps and lists. */
 struct config_line {
@@ -77,6 +86,12 @@ struct config_item {
     size_t listener;                 /* place in conf->listeners, or SIZE_MAX */
     const struct config_line *lines; /* of a CONFIG_F_TREE value in the file */
 };
+
+/* Whether the value is neither a default nor a cluster setting. */
+static inline bool config_item_is_local(const struct config_item *item)
+{
+    return item && item->origin != CONFIG_FROM_DEFAULT && item->origin != CONFIG_FROM_CLUSTER;
+}
 
 /* NULL when there is no such key. Items stand in the order of the key table, listeners
  * one by one behind the rest. */

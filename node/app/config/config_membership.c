@@ -29,7 +29,7 @@ static bool value_apply(struct config_build *b, const char *key, const json_t *v
     if (!item || !text)
         return false;
     if (item->origin == CONFIG_FROM_DEFAULT)
-        config_build_set(b, CONFIG_FROM_ENV, MEMBERSHIP_ORIGIN, key,
+        config_build_set(b, CONFIG_FROM_MEMBERSHIP, MEMBERSHIP_ORIGIN, key,
                          item->key->type == CONFIG_PATH ? data_path(path, b->conf->node.data_dir, text)
                                                         : text);
     return true;
@@ -83,7 +83,7 @@ static bool copied_apply(struct config_build *b, const char *key, const json_t *
     const struct config_item *item = config_build_item(b, key);
     const char *text = item ? copied_text(b, item->key, value) : NULL;
     if (text && item->origin == CONFIG_FROM_DEFAULT)
-        config_build_set(b, CONFIG_FROM_ENV, ACCESS_COPY_ORIGIN, key, text);
+        config_build_set(b, CONFIG_FROM_COPY, ACCESS_COPY_ORIGIN, key, text);
     return text != NULL;
 }
 

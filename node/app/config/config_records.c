@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_records.h"
 
-#include "node/app/config/config_groups.h"
-#include "node/app/config/config_histories.h"
-#include "node/bridge/conf.h"
-#include "node/io/sources/source_conf.h"
+#include "node/admin/module.h"
 #include "node/plugins/supervisor/conf.h"
 #include "node/rules/connectors/keys.h"
 #include "proto/base/check.h"
@@ -24,10 +21,6 @@ static const struct family {
     {"rule_engine.connectors", .record = RECORD_CONNECTOR},
     {"rule_engine.actions", .record = RECORD_ACTION},
     {"rule_engine.sources", .record = RECORD_SOURCE},
-    {"user_sources", .schema = source_schema},
-    {"bridges", .schema = bridge_schema},
-    {"shared_groups", .schema = config_group_schema},
-    {"histories", .schema = config_history_schema},
     {"plugins.exhook", .is_plugin = true, .plugin = PLUGIN_EXHOOK},
     {"plugins.mosquitto", .is_plugin = true, .plugin = PLUGIN_MOSQUITTO},
 };
@@ -51,12 +44,16 @@ static bool is_within(const char *path, const char *prefix)
     return strncmp(path, prefix, n) == 0 && (!path[n] || path[n] == '.' || path[n] == '[');
 }
 
-static const struct family *family_of(const char *path)
+/* The result has no path if `path` is in no family. */
+static struct family family_of(const char *path)
 {
     for (size_t i = 0; i < array_len(families); i++)
         if (is_within(path, families[i].path))
-            return &families[i];
-    return NULL;
+            return families[i];
+    sections_each (s)
+        if (is_within(path, s->key))
+            return (struct family){s->key, .schema = s->schema};
+    return (struct family){0};
 }
 
 const char *config_record_where(const struct config *conf, const struct config_item *item, const char *path,
@@ -93,10 +90,10 @@ void config_record_keys_each(const char *item_path,
                              void *ctx)
 {
     const struct visitor v = {fn, ctx};
-    const struct family *f = family_of(item_path);
+    const struct family family = family_of(item_path), *f = &family;
     char record[SCHEMA_PATH_MAX];
     const char *type;
-    if (!f)
+    if (!f->path)
         return;
     const struct schema shared = schema_of(f, NULL);
     snprintf(record, sizeof record, "%s%s.<name>", f->path, has_types(f) ? ".<type>" : "");
@@ -114,7 +111,7 @@ static void line_put(void *out, const char *pattern, const struct schema_key *ke
 
 void config_record_keys_show(const char *item_path, FILE *out)
 {
-    if (family_of(item_path))
+    if (family_of(item_path).path)
         fputc('\n', out);
     config_record_keys_each(item_path, line_put, out);
 }
@@ -123,7 +120,7 @@ void config_record_keys_show(const char *item_path, FILE *out)
 
 /* A path below a family, taken apart. */
 struct place {
-    const struct family *family;
+    struct family family;
     struct schema schema;
     char type[CONFIG_NAME_MAX + 1]; /* "" if the records have no types */
     char name[CONFIG_NAME_MAX + 1];
@@ -144,15 +141,15 @@ static bool part_take(const char **path, char out[CONFIG_NAME_MAX + 1])
 static bool place_parse(struct place *p, const char *path)
 {
     *p = (struct place){.family = family_of(path)};
-    if (!p->family || path[strlen(p->family->path)] != '.')
+    if (!p->family.path || path[strlen(p->family.path)] != '.')
         return false;
-    p->key = path + strlen(p->family->path) + 1;
-    if ((has_types(p->family) && !part_take(&p->key, p->type)) || !part_take(&p->key, p->name))
+    p->key = path + strlen(p->family.path) + 1;
+    if ((has_types(&p->family) && !part_take(&p->key, p->type)) || !part_take(&p->key, p->name))
         return false;
-    p->schema = schema_of(p->family, p->type);
-    snprintf(p->record, sizeof p->record, "%s.%s%s%s", p->family->path, p->type, *p->type ? "." : "",
+    p->schema = schema_of(&p->family, p->type);
+    snprintf(p->record, sizeof p->record, "%s.%s%s%s", p->family.path, p->type, *p->type ? "." : "",
              *p->name ? p->name : "<name>");
-    return !has_types(p->family) || p->schema.own || strcmp(p->type, "<type>") == 0;
+    return !has_types(&p->family) || p->schema.own || strcmp(p->type, "<type>") == 0;
 }
 
 static const json_t *member_at(const json_t *v, const char *path)
@@ -167,7 +164,7 @@ static const json_t *member_at(const json_t *v, const char *path)
 static void value_put(const struct config *conf, const struct place *p, const struct schema_key *key,
                       const char *path, FILE *out)
 {
-    const struct config_item *item = config_item_find(conf, p->family->path);
+    const struct config_item *item = config_item_find(conf, p->family.path);
     struct config_arena *arena = config_arena_new();
     json_t *all = json_loads(item->text, 0, NULL), *parsed;
     const json_t *record = json_object_get(*p->type ? json_object_get(all, p->type) : all, p->name);

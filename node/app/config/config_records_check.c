@@ -1,10 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_build.h"
-#include "node/app/config/config_groups.h"
-#include "node/app/config/config_histories.h"
 #include "node/app/config/config_records.h"
-#include "node/bridge/conf.h"
-#include "node/io/sources/source_conf.h"
 #include "node/plugins/supervisor/conf.h"
 #include "node/rules/admin/records.h"
 #include "proto/base/check.h"
@@ -55,15 +51,13 @@ static void plugins_check(struct checker *c)
     plugin_confs_free(&confs);
 }
 
-/* A misspelled key may be the one that denies, so it stops a start too. */
-static void user_sources_check(struct checker *c)
+static void sections_parse(struct checker *c)
 {
-    const enum schema_level usual = c->report.refuses_from;
-    struct source_confs confs;
-    c->report.refuses_from = SCHEMA_UNKNOWN_KEY;
-    source_confs_read(&confs, c->b->conf->user_sources, report_for(c, "user_sources"));
-    source_confs_fini(&confs);
-    c->report.refuses_from = usual;
+    for (struct config_section *s = c->b->conf->sections; s->of; s++) {
+        s->parsed = section_parse(s->of, s->text, report_for(c, s->of->key));
+        if (s->of->check_files && c->b->source->files == CONFIG_FILES_CHECKED)
+            s->of->check_files(s->text, report_for(c, s->of->key));
+    }
 }
 
 void config_records_check(struct config_build *b)
@@ -79,12 +73,7 @@ void config_records_check(struct config_build *b)
     records_validate(RECORD_CONNECTOR, conf->connectors, "", report_for(&c, "rule_engine.connectors"));
     records_validate(RECORD_ACTION, conf->actions, conf->connectors, report_for(&c, "rule_engine.actions"));
     records_validate(RECORD_SOURCE, conf->sources, conf->connectors, report_for(&c, "rule_engine.sources"));
-    user_sources_check(&c);
-    bridge_confs_validate(conf->bridges, report_for(&c, "bridges"));
-    if (b->source->files == CONFIG_FILES_CHECKED)
-        bridge_confs_passwords_check(conf->bridges, report_for(&c, "bridges"));
-    config_groups_read(b->conf, report_for(&c, "shared_groups"));
-    config_histories_read(b->conf, report_for(&c, "histories"));
+    sections_parse(&c);
     plugins_check(&c);
     if (c.warnings > WARNINGS_MAX)
         config_report_add(b->report, CONFIG_WARNING, "", "", "%zu more warnings are not shown",

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_report.h"
 
+#include "proto/base/check.h"
 #include "proto/base/log.h"
 
 #include <stdarg.h>
@@ -49,4 +50,15 @@ void config_report_print(const struct config_report *r, FILE *out)
     }
     if (config_report_is_full(r))
         fprintf(out, "(only the first %d are shown)\n", CONFIG_NOTES_MAX);
+}
+
+char *config_report_text(const struct config_report *r)
+{
+    char *text;
+    size_t n;
+    FILE *out = open_memstream(&text, &n);
+    CHECK(out);
+    config_report_print(r, out);
+    CHECK(fclose(out) == 0);
+    return text;
 }

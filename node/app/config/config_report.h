@@ -39,5 +39,7 @@ bool config_report_is_full(const struct config_report *r);
 
 /* One line a note: "covey.yaml:12: mqtt.max_inflght: unknown key; ...". Warnings say that they are. */
 void config_report_print(const struct config_report *r, FILE *out);
+/* Returns those lines, from malloc(). */
+char *config_report_text(const struct config_report *r);
 
 #endif

@@ -254,13 +254,14 @@ static void switches_resolve(struct config_build *b)
     switch_file_read(b->conf->node.data_dir, is_on);
     for (enum device_switch s = 0; s < SWITCHES; s++)
         if (json_bool(b->source->switches, switch_name(s), is_on[s]) && given[s] == CONFIG_AUTO)
-            config_build_set(b, CONFIG_FROM_ENV, SWITCH_ORIGIN, switch_key(s), "true");
+            config_build_set(b, CONFIG_FROM_SWITCH, SWITCH_ORIGIN, switch_key(s), "true");
 }
 
 /* The problems of the records are reported later, by config_records_check(). */
 static void user_sources_resolve(struct config *conf)
 {
     struct source_confs confs;
+    conf->user_sources = config_section_find(conf, "user_sources")->text;
     source_confs_read(&confs, conf->user_sources, &(struct schema_report){.refuses_from = SCHEMA_FATAL});
     conf->has_user_sources = confs.n > 0;
     for (uint32_t i = 0; i < confs.n; i++)

@@ -5,8 +5,6 @@
 #include "node/admin/secrets/secret_binding.h"
 #include "node/admin/settings/setting_file.h"
 #include "node/admin/secrets/setting_section.h"
-#include "node/bridge/conf.h"
-#include "node/io/sources/source_conf.h"
 #include "node/outbound/outbound.h"
 #include "proto/base/check.h"
 
@@ -36,11 +34,6 @@ static void override_note(struct config_build *b, const char *section, const cha
     if (!json_object_get(conf->setting_overrides, section))
         json_put(conf->setting_overrides, section,
                  json_of_str(key ? config_arena_printf(conf->arena, "%s (%s)", where, key) : where));
-}
-
-static bool is_from_node(const struct config_item *item)
-{
-    return item && (item->origin == CONFIG_FROM_FILE || item->origin == CONFIG_FROM_ENV);
 }
 
 void config_section_override(struct config_build *b, const char *path, const char *where)
@@ -78,7 +71,7 @@ static struct config_item *own_jwt_source(struct config_build *b, const char *pa
         struct config_item *item =
             config_build_item(b, config_arena_printf(b->report->arena, "authentication.jwt.%s", sources[i]));
         is_source |= strcmp(item->path, path) == 0;
-        own = is_from_node(item) && *item->given ? item : own;
+        own = config_item_is_local(item) && *item->given ? item : own;
     }
     return is_source ? own : NULL;
 }
@@ -87,9 +80,9 @@ static struct config_item *own_jwt_source(struct config_build *b, const char *pa
 static struct config_item *overriding_item(struct config_build *b, const char *path)
 {
     struct config_item *item = config_build_item(b, path);
-    if (!is_from_node(item) && item->key->flags & CONFIG_F_PEM)
+    if (!config_item_is_local(item) && item->key->flags & CONFIG_F_PEM)
         item = config_build_item(b, config_arena_printf(b->report->arena, "%sfile", path));
-    return is_from_node(item) ? item : own_jwt_source(b, path);
+    return config_item_is_local(item) ? item : own_jwt_source(b, path);
 }
 
 static bool holds_secret(const struct config_item *item)
@@ -106,7 +99,7 @@ static void own_secrets_guard(struct config_build *b, const char *path)
     const char *section = config_arena_dup(b->report->arena, path, n);
     for (size_t i = 0; path[n] && i < b->conf->items_n; i++) {
         const struct config_item *item = &b->conf->items[i];
-        if (is_from_node(item) && strncmp(item->path, path, n + 1) == 0 && holds_secret(item) &&
+        if (config_item_is_local(item) && strncmp(item->path, path, n + 1) == 0 && holds_secret(item) &&
             binding_binds(section, item->path + n + 1, path + n + 1))
             config_report_add(b->report, CONFIG_ERROR, SETTING_ORIGIN, path,
                               "would get the secret %s of this node's configuration: set both there",
@@ -175,12 +168,11 @@ static void listener_apply(struct config_build *b, const char *section, const js
     fields_apply(b, section, section, value);
 }
 
-/* ---- bridges, user sources, groups and histories: members of a key that holds maps ---- */
+/* ---- members of the modules' sections ---- */
 
 static void member_paths_refuse(struct config_build *b, const char *section, const json_t *value)
 {
-    const struct schema schema =
-        setting_section_kind(section) == SECTION_BRIDGE ? bridge_schema() : source_schema();
+    const struct schema schema = setting_member_section(section)->schema();
     const char *path = binding_file_find(&schema, value);
     if (path)
         section_fail(b, config_arena_printf(b->report->arena, "%s.%s", section, path), NAMES_FILES);
@@ -190,10 +182,9 @@ static void member_apply(struct config_build *b, struct config_item *item, json_
                          json_t *value)
 {
     const char *name = strchr(section, '.') + 1;
-    if (setting_section_kind(section) == SECTION_BRIDGE ||
-        setting_section_kind(section) == SECTION_USER_SOURCE)
+    if (item->key->flags & SETTING_SECRETS)
         member_paths_refuse(b, section, value);
-    if (json_object_get(all, name) && is_from_node(item) && !config_build_tries(b, section)) {
+    if (json_object_get(all, name) && config_item_is_local(item) && !config_build_tries(b, section)) {
         override_note(b, section, item->where, NULL);
         return;
     }
@@ -205,7 +196,7 @@ static void member_apply(struct config_build *b, struct config_item *item, json_
 }
 
 /* `text` is the value of the key, which is parsed and written once for all members. */
-static void members_apply(struct config_build *b, enum section_kind kind, const char *key, const char **text)
+static void members_apply(struct config_build *b, const char *key, const char **text)
 {
     struct config_item *item = config_build_item(b, key);
     json_t *all = **text ? json_loads(*text, JSON_REJECT_DUPLICATES, NULL) : json_object(), *value;
@@ -213,7 +204,7 @@ static void members_apply(struct config_build *b, enum section_kind kind, const 
     size_t n = 0;
     json_object_foreach (b->stored, section, value) {
         /* The check of the records reports a text of the node that is no map. */
-        if (setting_section_kind(section) == kind && json_is_object(value) && json_is_object(all)) {
+        if (setting_is_member_of(section, key) && json_is_object(value) && json_is_object(all)) {
             member_apply(b, item, all, section, value);
             n++;
         }
@@ -243,8 +234,15 @@ void config_sections_apply(struct config_build *b)
 
 void config_members_apply(struct config_build *b)
 {
-    members_apply(b, SECTION_GROUP, "shared_groups", &b->conf->shared_groups);
-    members_apply(b, SECTION_HISTORY, "histories", &b->conf->histories);
-    members_apply(b, SECTION_BRIDGE, "bridges", &b->conf->bridges);
-    members_apply(b, SECTION_USER_SOURCE, "user_sources", &b->conf->user_sources);
+    for (struct config_section *s = b->conf->sections; s->of; s++)
+        members_apply(b, s->of->key, &s->text);
+}
+
+const struct config_section *config_section_find(const struct config *conf, const char *key)
+{
+    const struct config_section *s = conf->sections;
+    while (s->of && strcmp(s->of->key, key) != 0)
+        s++;
+    CHECK(s->of);
+    return s;
 }

@@ -200,10 +200,10 @@ enum err config_explain(const struct config *conf, const char *path, FILE *out)
 
 void config_keys_show(FILE *out)
 {
-    for (size_t i = 0; i < config_keys_n; i++) {
-        fprintf(out, "%s: ", config_keys[i].path);
-        yaml_put(&config_keys[i], config_keys[i].def, out);
-        fprintf(out, "  # %s\n", config_keys[i].meaning);
+    for (size_t i = 0; i < config_keys_n(); i++) {
+        fprintf(out, "%s: ", config_keys()[i].path);
+        yaml_put(&config_keys()[i], config_keys()[i].def, out);
+        fprintf(out, "  # %s\n", config_keys()[i].meaning);
     }
 }
 
@@ -216,10 +216,11 @@ static const char *behind_name(const char *path)
 
 bool config_key_is_said(size_t at)
 {
-    const char *rest = behind_name(config_keys[at].path);
+    const char *rest = behind_name(config_keys()[at].path);
     for (size_t i = 0; rest && i < at; i++) {
-        const char *other = behind_name(config_keys[i].path);
-        if (other && strcmp(other, rest) == 0 && strcmp(config_keys[i].meaning, config_keys[at].meaning) == 0)
+        const char *other = behind_name(config_keys()[i].path);
+        if (other && strcmp(other, rest) == 0 &&
+            strcmp(config_keys()[i].meaning, config_keys()[at].meaning) == 0)
             return true;
     }
     return false;
@@ -295,8 +296,8 @@ void config_default_show(FILE *out)
         "# start at the folder of this file. Further listeners go beside \"default\", under a name of your\n"
         "# choice.\n",
         out);
-    for (size_t i = 0; i < config_keys_n; i++) {
-        const struct config_key *key = &config_keys[i];
+    for (size_t i = 0; i < config_keys_n(); i++) {
+        const struct config_key *key = &config_keys()[i];
         bool is_first = !is_beside(before, key->path);
         size_t depth = sections_put(before, key->path, out);
         before = key->path;

@@ -4,12 +4,8 @@
 #include "node/admin/secrets/secret_binding.h"
 #include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_file.h"
-#include "node/app/config/config_histories.h"
+#include "node/admin/settings/setting_sort.h"
 #include "node/app/config/config_section.h"
-#include "node/users/switch_file.h"
-#include "proto/base/mem.h"
-
-#include <stdlib.h>
 
 static bool key_begins(const char *key, const char *prefix)
 {
@@ -18,21 +14,18 @@ static bool key_begins(const char *key, const char *prefix)
 
 const char *config_key_read_only(const struct config_key *key)
 {
-    if (key->type == CONFIG_PATH || key->flags & CONFIG_F_PATHS || strstr(key->path, ".ssl_options."))
+    if (config_key_names_files(key) || key->flags & SETTING_TLS)
         return NAMES_FILES;
     if (!(key->flags & CONFIG_F_RELOAD))
         return "needs a restart: set it in the configuration file";
-    if (key_begins(key->path, "rule_engine."))
+    if (key->flags & SETTING_OWN_API)
         return "has its own commands and pages";
-    if (strcmp(key->path, "bridges") == 0 || strcmp(key->path, "user_sources") == 0 ||
-        strcmp(key->path, "histories") == 0)
+    if (key->section && !(key->flags & SETTING_WHOLE))
         return "has a cluster setting for each member, such as bridges.NAME";
-    if (key->flags & CONFIG_F_TREE && !(key->flags & CONFIG_F_TEMPLATES) &&
-        strcmp(key->path, "shared_groups") != 0)
+    if (key->flags & CONFIG_F_TREE && !(key->flags & (CONFIG_F_TEMPLATES | SETTING_WHOLE)))
         return "may load code or name files: set it in the configuration file";
-    for (enum device_switch s = 0; s < SWITCHES; s++)
-        if (strcmp(key->path, switch_key(s)) == 0)
-            return "has its own switch: covey ctl devices switch";
+    if (key->flags & SETTING_SWITCH)
+        return "has its own switch: covey ctl devices switch";
     return NULL;
 }
 
@@ -142,8 +135,9 @@ bool config_stored_differ(const struct config *before, const struct config *afte
 /* ---- leaving out what fails ---- */
 
 /* Returns the first error of a load with these values, or NULL. */
-static json_t *values_try(struct config_source source, const json_t *values)
+static json_t *values_try(const void *whole_source, json_t *values)
 {
+    struct config_source source = *(const struct config_source *)whole_source;
     struct config_report report;
     json_t *fault = NULL;
     config_report_init(&report);
@@ -157,72 +151,6 @@ static json_t *values_try(struct config_source source, const json_t *values)
     return fault;
 }
 
-struct sorting {
-    const struct config_source *source;
-    const json_t *values;
-    json_t *taken, *faults;
-    json_t
-        *own_fault; /* of the node's configuration without any value; NULL: none, or a value has mended it */
-};
-
-/* Returns the place of the value that the fault names, or else the middle. */
-static size_t suspect_find(const char *const *paths, size_t n, const char *fault)
-{
-    for (size_t i = n; i-- > 0;)
-        if (key_begins(fault, paths[i]) && strspn(fault + strlen(paths[i]), ".:"))
-            return i;
-    return n / 2;
-}
-
-/* Takes all these values, or else splits them at a suspect. So loads are repeated for each fault, and not for
- * each value. */
-static void values_take(struct sorting *s, const char *const *paths, size_t n)
-{
-    if (!n)
-        return;
-    for (size_t i = 0; i < n; i++)
-        json_put(s->taken, paths[i], json_incref(json_object_get(s->values, paths[i])));
-    json_t *fault = values_try(*s->source, s->taken);
-    if (!fault) {
-        json_decref(s->own_fault);
-        s->own_fault = NULL;
-        return;
-    }
-    for (size_t i = 0; i < n; i++)
-        json_object_del(s->taken, paths[i]);
-    if (n == 1 || json_equal(fault, s->own_fault)) {
-        for (size_t i = 0; i < n; i++)
-            json_put(s->faults, paths[i], json_incref(fault));
-    } else {
-        const size_t at = suspect_find(paths, n, json_string_value(fault));
-        values_take(s, paths, at);
-        values_take(s, paths + at, 1);
-        values_take(s, paths + at + 1, n - at - 1);
-    }
-    json_decref(fault);
-}
-
-/* Sorts the values into `taken` and `faults`. The earlier of two conflicting values is taken. One may depend
- * on a later one, so the rest is tried until none is taken. */
-static void values_sort_out(const struct config_source *source, const json_t *values, json_t *taken,
-                            json_t *faults)
-{
-    const char **rest = mem_alloc((json_object_size(values) + 1) * sizeof *rest), *path;
-    struct sorting s = {source, values, taken, faults, values_try(*source, taken)};
-    json_t *value;
-    for (size_t before = SIZE_MAX; json_object_size(taken) != before;) {
-        size_t n = 0;
-        before = json_object_size(taken);
-        json_object_clear(faults);
-        json_object_foreach ((json_t *)(uintptr_t)values, path, value)
-            if (!json_object_get(taken, path))
-                rest[n++] = path;
-        values_take(&s, rest, n);
-    }
-    json_decref(s.own_fault);
-    free(rest);
-}
-
 static bool is_of_listener(const char *path, const struct config_listener *l, struct config_arena *arena)
 {
     return key_begins(
@@ -230,24 +158,54 @@ static bool is_of_listener(const char *path, const struct config_listener *l, st
         config_arena_printf(arena, "listeners.%s.%s.", config_listener_kind_name(l->kind), l->name));
 }
 
+/* A setting without a row may be a section, or a key of a later release. It gets the flags that all rows with
+ * the same first part share. */
+static uint32_t setting_flags(const char *path)
+{
+    const struct config_key *key = config_key_find(path);
+    const size_t n = strcspn(path, ".");
+    uint32_t shared = UINT32_MAX;
+    if (strcmp(path, SETTING_FILE) == 0)
+        return SETTING_ACCESS | SETTING_DENIES_IF_FAILED;
+    if (key)
+        return config_key_is_named(key) ? 0 : key->flags;
+    for (key = config_keys(); key < config_keys() + config_keys_n(); key++)
+        if (strcspn(key->path, ".") == n && strncmp(key->path, path, n) == 0)
+            shared &= key->flags;
+    return shared == UINT32_MAX ? 0 : shared;
+}
+
+bool config_setting_controls_access(const char *key)
+{
+    const struct setting_section *section = setting_member_section(key);
+    return setting_flags(key) & SETTING_ACCESS && !(section && section->fail_closed);
+}
+
+/* Returns true if the setting belongs to a section that closes by itself. */
+static bool section_close(struct config *conf, const char *path)
+{
+    for (const struct config_section *s = conf->sections; s->of; s++) {
+        if (!s->of->fail_closed || !bytes_eq(bytes_of(path, strcspn(path, ".")), bytes_str(s->of->key)))
+            continue;
+        if (s->parsed)
+            s->of->fail_closed(s->parsed);
+        return true;
+    }
+    return false;
+}
+
 /* The leader of a partition authorizes the clients of other nodes too, so closed listeners are not enough. */
 static void access_close(struct config *conf, const char *path)
 {
-    const bool denies = key_begins(path, "authorization.") || key_begins(path, "user_sources.") ||
-                        strcmp(path, SETTING_FILE) == 0;
-    const bool refuses =
-        denies || key_begins(path, "authentication.") || strcmp(path, "mqtt.allow_anonymous") == 0 ||
-        strcmp(path, "mqtt.client_attrs") == 0 || strcmp(path, "mqtt.publisher_properties") == 0;
+    const uint32_t flags = section_close(conf, path) ? 0 : setting_flags(path);
     for (struct config_listener *l = conf->listeners; l < conf->listeners + conf->listeners_n; l++) {
-        if (!refuses && !is_of_listener(path, l, conf->arena))
+        if (!(flags & SETTING_ACCESS) && !is_of_listener(path, l, conf->arena))
             continue;
         l->vet.n = 0;
         l->allow_anonymous = false;
     }
-    if (denies)
+    if (flags & SETTING_DENIES_IF_FAILED)
         conf->authorization.denies_all = true;
-    if (key_begins(path, "histories.")) /* another history may expose its topics */
-        config_histories_close(conf);
 }
 
 struct config *config_stored_salvage(const struct config_source *source, const json_t *values,
@@ -259,7 +217,7 @@ struct config *config_stored_salvage(const struct config_source *source, const j
     if (json_object_get(values, SETTING_BOUND))
         json_put(taken, SETTING_BOUND, json_incref(json_object_get(values, SETTING_BOUND)));
     if (values)
-        values_sort_out(source, values, taken, faults);
+        settings_sort_out(values, values_try, source, taken, faults);
     else
         json_put(faults, SETTING_FILE, json_of_str(SETTING_FILE ": cannot be read"));
     some.stored = taken;

@@ -12,6 +12,8 @@
 
 /* Returns why the key cannot be a cluster setting, or NULL. */
 const char *config_key_read_only(const struct config_key *key);
+/* Whether the cluster setting decides about the clients of all listeners. */
+bool config_setting_controls_access(const char *key);
 
 /* Sets the keys that still have their defaults. Needs the data directory. */
 void config_stored_apply(struct config_build *b);

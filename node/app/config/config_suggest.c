@@ -108,8 +108,8 @@ static bool has_same_words(const char *a, const char *b)
 static const char *suggest_same_words(const char *path, struct config_arena *arena)
 {
     char filled[CONFIG_PATH_MAX];
-    for (size_t i = 0; i < config_keys_n; i++) {
-        pattern_fill(filled, config_keys[i].path, "", SIZE_MAX);
+    for (size_t i = 0; i < config_keys_n(); i++) {
+        pattern_fill(filled, config_keys()[i].path, "", SIZE_MAX);
         if (has_same_words(path, filled))
             return config_arena_str(arena, filled);
     }
@@ -127,8 +127,8 @@ const char *config_suggest(const char *path, struct config_arena *arena)
         return elsewhere;
     if (most == 0)
         most = 1;
-    for (size_t i = 0; i < config_keys_n; i++) {
-        const char *pattern = config_keys[i].path;
+    for (size_t i = 0; i < config_keys_n(); i++) {
+        const char *pattern = config_keys()[i].path;
         pattern_fill(filled, pattern, path, parts);
         unsigned d = spelling_distance(bytes_str(path), bytes_str(filled), most);
         if (d <= most) {

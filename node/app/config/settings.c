@@ -73,8 +73,6 @@ static struct backlog_settings backlog_settings_of(const struct config *conf)
     return (struct backlog_settings){.len_max = limit32(conf->mqtt.max_backlog_len),
                                      .bytes_max = limit64(conf->mqtt.max_backlog_bytes),
                                      .alarm_ms = limit64(conf->mqtt.backlog_alarm_age_ms),
-                                     .groups = conf->groups,
-                                     .groups_n = conf->groups_n,
                                      .disconnects = stuck[conf->mqtt.disconnect_stuck_workers],
                                      .orderly_leaves_max = (uint8_t)conf->mqtt.ignored_worker_disconnects,
                                      .are_user_queues = user->backlogs_are_queues &&
@@ -107,8 +105,9 @@ static void definitions_add(struct settings *set, const struct config *conf)
     set->actions = conf->actions;
     set->sources = conf->sources;
     set->auto_subscribe = conf->auto_subscribe_topics;
-    set->histories = conf->history_definitions;
-    set->histories_n = conf->histories_n;
+    for (const struct config_section *s = conf->sections; s->of; s++)
+        if (s->parsed && s->of->settings_fill)
+            s->of->settings_fill(s->parsed, set);
 }
 
 struct settings settings_of(const struct config *conf)

@@ -17,20 +17,20 @@
     KEY("backup.keep", INT, RELOAD, backup.keep, "7", 1, 1000, NULL,                                         \
         "scheduled backups that the cluster keeps; other files are never deleted",                           \
         "Raise it to go further back. The disk needs room for one more.", "30"),                             \
-    KEY("backup.max_age", DURATION, RELOAD | SECONDS | DISABLED | AUTO, backup.max_age_ms, "auto", MS_S,     \
+    KEY("backup.max_age", DURATION, RELOAD | SECONDS | DISABLED | AUTO | PER_NODE, backup.max_age_ms, "auto", MS_S, \
         MS_MAX, NULL,                                                                                        \
         "age of the last backup at which the alarm backup_old begins; auto is twice backup.interval",        \
         "Lower it to hear of a missed backup sooner. Set it when another program starts the backups.", "26h"), \
-    KEY("backup.dir", PATH, RELOAD | AUTO, backup.dir, "auto", 0, 0, NULL,                                   \
+    KEY("backup.dir", PATH, RELOAD | AUTO | PER_NODE, backup.dir, "auto", 0, 0, NULL,                        \
         "folder for the backups that this node makes; auto is backups in node.data_dir",                     \
         "Change it to keep backups on another disk, or on a network file system.", "/srv/covey-backups"),    \
-    KEY("backup.min_free_space", SIZE, RELOAD | AUTO, backup.min_free_bytes, "auto", MB, 1024 * TB, NULL,    \
+    KEY("backup.min_free_space", SIZE, RELOAD | AUTO | PER_NODE, backup.min_free_bytes, "auto", MB, 1024 * TB, NULL, \
         "a backup fails before it leaves less free space on its disk; auto is 256MB, and on the disk of the stores at least their size", \
         "Raise it when the stores may grow quickly.", "10GB"),                                               \
-    KEY("backup.with_history", BOOL, RELOAD, backup.with_history, "true", 0, 0, NULL,                        \
+    KEY("backup.with_history", BOOL, RELOAD | UNCOMPARED_IN_0_3, backup.with_history, "true", 0, 0, NULL,    \
         "whether the backups in backup.dir have the messages of histories",                                  \
         "Turn it off when large histories make the backups too large.", "false"),                            \
-    KEY("backup.passphrase_file", PATH, RELOAD, backup.passphrase_file, "", 0, 0, NULL,                      \
+    KEY("backup.passphrase_file", PATH, RELOAD | PER_NODE, backup.passphrase_file, "", 0, 0, NULL,           \
         "file with the passphrase that encrypts passwords and private keys in these backups; without it they are left out", \
         "Set it on every node if you have connectors or secret cluster settings.", "/etc/covey/passphrase")
 

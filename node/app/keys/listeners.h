@@ -24,28 +24,30 @@
     LKEY(k "max_packet_size", SIZE, RELOAD | AUTO, max_packet_size, "auto", 64, 256 * MB, NULL,              \
         "largest MQTT packet that clients of this listener may send; auto is mqtt.max_packet_size",          \
         "Set it when the clients of this listener send larger messages than the others.", "10MB"),           \
-    LKEY(k "mountpoint", STRING, RELOAD, mountpoint, "", 0, 1024, NULL,                                      \
+    LKEY(k "mountpoint", STRING, RELOAD | ACCESS, mountpoint, "", 0, 1024, NULL,                             \
         "prefix that Covey puts before all topics of the listener's clients, without their seeing it; empty: none", \
         "Use it to keep tenants apart: each user then has a private topic tree.",                            \
         "tenants/${username}/"),                                                                             \
-    LKEY(k "allow_anonymous", BOOL, RELOAD | AUTO, allow_anonymous, "auto", 0, 0, NULL,                      \
+    LKEY(k "allow_anonymous", BOOL, RELOAD | AUTO | ACCESS, allow_anonymous, "auto", 0, 0, NULL,             \
         "let in clients that no authentication method has checked; auto is mqtt.allow_anonymous",            \
         "Set it to true only where everybody who reaches the port may publish and subscribe.", "true"),      \
-    LKEY(k "use_username_as_clientid", BOOL, RELOAD | AUTO, use_username_as_clientid, "auto", 0, 0, NULL,    \
+    LKEY(k "use_username_as_clientid", BOOL, RELOAD | AUTO | ACCESS | SINCE_0_4,                             \
+        use_username_as_clientid, "auto", 0, 0, NULL,                                                        \
         "replace each client id by the user name; auto is mqtt.use_username_as_clientid",                    \
         "Set it to false for a listener of back ends, which share a user.", "false"),                        \
-    LKEY(k "client_attrs", STRING, RELOAD | MAP | AUTO, client_attrs.text, "auto", 0, 4096, NULL,            \
+    LKEY(k "client_attrs", STRING, RELOAD | MAP | AUTO | ACCESS | SINCE_0_4, client_attrs.text, "auto", 0, 4096, NULL, \
         "attributes that a login gives to the listener's clients; auto is mqtt.client_attrs",                \
         "Set it to {} for a listener of back ends that see all tenants.", "{site: \"${jwt.site}\"}"),        \
-    LKEY(k "publisher_properties", STRING, RELOAD | MAP | AUTO, publisher_properties.text, "auto", 0, 4096, NULL, \
+    LKEY(k "publisher_properties", STRING, RELOAD | MAP | AUTO | ACCESS | SINCE_0_4,                         \
+        publisher_properties.text, "auto", 0, 4096, NULL,                                                    \
         "user properties that Covey sets in the messages of the listener's clients; auto is mqtt.publisher_properties", \
         "Set it only for clients that you trust, since they can send any property that it does not name.",   \
         "{from: \"${username}\"}"),                                                                          \
-    LKEY(k "authentication", LIST, RELOAD, authentication, "[auto]", 0, 8, NULL,                             \
+    LKEY(k "authentication", LIST, RELOAD | ACCESS, authentication, "[auto]", 0, 8, NULL,                    \
         "methods that check the listener's clients, in their order: certificate, psk, jwt, password_file, built_in_database, user_sources, http, plugins; auto: all that are configured", \
         "Set it when the clients of this listener prove who they are in another way than the others.",       \
         "[certificate]"),                                                                                    \
-    LKEY(k "password_file", PATH, RELOAD, password_file, "", 0, 0, NULL,                                     \
+    LKEY(k "password_file", PATH, RELOAD | ACCESS, password_file, "", 0, 0, NULL,                            \
         "file with the users of this listener, instead of authentication.password_file; empty: that one",    \
         "Set it when others may come in here than at the other listeners.", "/etc/covey/users-factory"), \
     LKEY(k "stopped", BOOL, RELOAD, is_stopped, "false", 0, 0, NULL,                                         \
@@ -59,7 +61,7 @@
         "By default only this machine can connect. 0.0.0.0 lets others in by IPv4, [::] by IPv4 and IPv6.",  \
         bind_example_),                                                                                      \
     COMMON_KEYS(k),                                                                                          \
-    LKEY(k "access_rules", LIST, RELOAD, access_rules, "[]", 0, 1000, NULL,                                  \
+    LKEY(k "access_rules", LIST, RELOAD | ACCESS, access_rules, "[]", 0, 1000, NULL,                         \
         "addresses that may connect: the first entry that matches decides, and an address that matches none is allowed", \
         "Use it to let in your own networks only.", "[\"allow 10.0.0.0/8\", \"deny all\"]"),                 \
     LKEY(k "proxy_protocol", BOOL, RELOAD, proxy_protocol, "false", 0, 0, NULL,                              \
@@ -101,58 +103,61 @@
         "4096")
 
 #define SSL_KEYS(k)                                                                                          \
-    LKEY(k "ssl_options.certfile", PATH, RELOAD, ssl.certfile, "", 0, 0, NULL,                               \
+    LKEY(k "ssl_options.certfile", PATH, RELOAD | TLS_KEY, ssl.certfile, "", 0, 0, NULL,                     \
         "PEM file with the server's certificate, followed by its chain",                                     \
         "TLS needs it. With Let's Encrypt it is fullchain.pem.", "/etc/covey/server.pem"),                   \
-    LKEY(k "ssl_options.keyfile", PATH, RELOAD, ssl.keyfile, "", 0, 0, NULL,                                 \
+    LKEY(k "ssl_options.keyfile", PATH, RELOAD | TLS_KEY, ssl.keyfile, "", 0, 0, NULL,                       \
         "PEM file with the private key of the certificate",                                                  \
         "TLS needs it. Only the node's user should be able to read it.", "/etc/covey/server.key"),           \
-    LKEY(k "ssl_options.cacertfile", PATH, RELOAD, ssl.cacertfile, "", 0, 0, NULL,                           \
+    LKEY(k "ssl_options.cacertfile", PATH, RELOAD | TLS_KEY, ssl.cacertfile, "", 0, 0, NULL,                 \
         "PEM file with the CAs that sign client certificates",                                               \
         "Set it together with verify: verify_peer.", "/etc/covey/ca.pem"),                                   \
-    LKEY(k "ssl_options.cert", STRING, RELOAD | PEM, ssl.cert, "", 0, 64 * KB, NULL,                         \
+    LKEY(k "ssl_options.cert", STRING, RELOAD | PEM | TLS_KEY, ssl.cert, "", 0, 64 * KB, NULL,               \
         "the server's certificate and its chain as PEM text, in place of certfile",                          \
         "Use it for a listener of the cluster, which cannot name a file.", "-----BEGIN CERTIFICATE----- ..."), \
-    LKEY(k "ssl_options.key", STRING, RELOAD | PEM | SECRET, ssl.key, "", 0, 64 * KB, NULL,                  \
+    LKEY(k "ssl_options.key", STRING, RELOAD | PEM | SECRET | TLS_KEY, ssl.key, "", 0, 64 * KB, NULL,        \
         "the private key as PEM text, in place of keyfile",                                                  \
         "Use it for a listener of the cluster, which cannot name a file.", "-----BEGIN PRIVATE KEY----- ..."), \
-    LKEY(k "ssl_options.cacert", STRING, RELOAD | PEM, ssl.cacert, "", 0, 64 * KB, NULL,                     \
+    LKEY(k "ssl_options.cacert", STRING, RELOAD | PEM | TLS_KEY, ssl.cacert, "", 0, 64 * KB, NULL,           \
         "the CAs that sign client certificates as PEM text, in place of cacertfile",                         \
         "Use it for a listener of the cluster, which cannot name a file.", "-----BEGIN CERTIFICATE----- ..."), \
-    LKEY(k "ssl_options.versions", SET, RELOAD, ssl.versions, "[tlsv1.2, tlsv1.3]", 0, 0, tls_versions,      \
+    LKEY(k "ssl_options.versions", SET, RELOAD | TLS_KEY, ssl.versions, "[tlsv1.2, tlsv1.3]", 0, 0, tls_versions, \
         "TLS versions that clients may use",                                                                 \
         "Leave out tlsv1.2 when all your clients know TLS 1.3.", "[tlsv1.3]"),                               \
-    LKEY(k "ssl_options.ciphers", LIST, RELOAD, ssl.ciphers, "[]", 0, 64, NULL,                              \
+    LKEY(k "ssl_options.ciphers", LIST, RELOAD | TLS_KEY, ssl.ciphers, "[]", 0, 64, NULL,                    \
         "cipher suites that clients may use, by OpenSSL's names, best first; empty: OpenSSL's own choice",   \
         "Set it when a policy prescribes suites, or an old device knows few.",                               \
         "[ECDHE-ECDSA-AES128-GCM-SHA256, ECDHE-RSA-AES128-GCM-SHA256]"),                                     \
-    LKEY(k "ssl_options.verify", ENUM, RELOAD, ssl.verify, "verify_none", 0, 0, verifies,                    \
+    LKEY(k "ssl_options.verify", ENUM, RELOAD | ACCESS | TLS_KEY, ssl.verify, "verify_none", 0, 0, verifies, \
         "whether Covey asks clients for a certificate and checks it (verify_peer), or not (verify_none)",    \
         "Use verify_peer when your devices have certificates.", "verify_peer"),                              \
-    LKEY(k "ssl_options.fail_if_no_peer_cert", BOOL, RELOAD, ssl.fail_if_no_peer_cert, "false", 0, 0, NULL,  \
+    LKEY(k "ssl_options.fail_if_no_peer_cert", BOOL, RELOAD | ACCESS | TLS_KEY,                              \
+        ssl.fail_if_no_peer_cert, "false", 0, 0, NULL,                                                       \
         "refuse clients that present no certificate; counts with verify: verify_peer",                       \
         "Switch it on when every client has a certificate.", "true"),                                        \
-    LKEY(k "ssl_options.crlfile", PATH, RELOAD, ssl.crlfile, "", 0, 0, NULL,                                 \
+    LKEY(k "ssl_options.crlfile", PATH, RELOAD | TLS_KEY, ssl.crlfile, "", 0, 0, NULL,                       \
         "PEM file with the certificates that each CA has revoked; a list that is out of date refuses all certificates of its CA", \
         "Set it to lock out devices that were stolen or retired.", "/etc/covey/crl.pem"),                    \
-    LKEY(k "ssl_options.crl", STRING, RELOAD | PEM, ssl.crl, "", 0, 64 * KB, NULL,                           \
+    LKEY(k "ssl_options.crl", STRING, RELOAD | PEM | TLS_KEY, ssl.crl, "", 0, 64 * KB, NULL,                 \
         "the revocation lists as PEM text, in place of crlfile",                                             \
         "Use it for a listener of the cluster, which cannot name a file.", "-----BEGIN X509 CRL----- ..."),  \
-    LKEY(k "ssl_options.peer_cert_as_username", ENUM, RELOAD, ssl.peer_cert_as_username, "disabled", 0, 0,   \
+    LKEY(k "ssl_options.peer_cert_as_username", ENUM, RELOAD | ACCESS | TLS_KEY,                             \
+        ssl.peer_cert_as_username, "disabled", 0, 0,                                                         \
         cert_names,                                                                                          \
         "part of a verified client certificate that becomes the user name: cn, dn (the whole subject) or san (its first URI, else DNS name, else e-mail address)", \
         "Set it when the certificate alone proves who a client is.", "cn"),                                  \
-    LKEY(k "ssl_options.peer_cert_as_clientid", ENUM, RELOAD, ssl.peer_cert_as_clientid, "disabled", 0, 0,   \
+    LKEY(k "ssl_options.peer_cert_as_clientid", ENUM, RELOAD | ACCESS | TLS_KEY | SINCE_0_4,                 \
+        ssl.peer_cert_as_clientid, "disabled", 0, 0,                                                         \
         cert_names,                                                                                          \
         "part of a verified client certificate that replaces the client id: cn, dn or san, as for peer_cert_as_username; clients without it are refused", \
         "Set it when each device has its own certificate. It overrides use_username_as_clientid.", "cn"),    \
-    LKEY(k "ssl_options.psk_file", PATH, RELOAD, ssl.psk_file, "", 0, 0, NULL,                               \
+    LKEY(k "ssl_options.psk_file", PATH, RELOAD | TLS_KEY, ssl.psk_file, "", 0, 0, NULL,                     \
         "file with a line IDENTITY:KEY for each client that uses TLS-PSK, the key in hexadecimal digits; the identity becomes the user name", \
         "Use it for devices that are too small for certificates.", "/etc/covey/psk"),                        \
-    LKEY(k "ssl_options.psk_plugins", BOOL, RELOAD, ssl.has_psk_plugins, "false", 0, 0, NULL,                \
+    LKEY(k "ssl_options.psk_plugins", BOOL, RELOAD | TLS_KEY, ssl.has_psk_plugins, "false", 0, 0, NULL,      \
         "ask plugins for the keys of TLS-PSK that psk_file does not have",                                   \
         "Switch it on when a plugin made for Mosquitto has the keys.", "true"),                              \
-    LKEY(k "ssl_options.handshake_timeout", DURATION, RELOAD | SECONDS, ssl.handshake_timeout_ms, "15s",     \
+    LKEY(k "ssl_options.handshake_timeout", DURATION, RELOAD | SECONDS | TLS_KEY, ssl.handshake_timeout_ms, "15s", \
         100, MS_H, NULL,                                                                                     \
         "how long a client may take for the TLS handshake",                                                  \
         "Raise it for slow devices and networks.", "30s")

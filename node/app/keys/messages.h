@@ -37,45 +37,33 @@
     KEY("auto_subscribe.topics", STRING, RELOAD | RULES, auto_subscribe_topics, "", 0, 65535, NULL,          \
         "subscriptions that every client gets when it connects, as \"FILTER qos=1 nl=0 rap=0 rh=0; ..\", with ${clientid} and ${username}; empty: none", \
         "Use it for devices that do not subscribe by themselves.", "commands/${clientid} qos=1"),            \
-    KEY("bridges", STRING, RELOAD | TREE | SECRET, bridges, "", 0, MB, NULL,                                 \
-        "bridges to other brokers by their names, see docs/guide/bridges.md; empty: none",                   \
-        "Name another broker here to share topics with it.",                                                 \
-        "{office: {server: \"192.0.2.20:1883\", out: [\"plant/#\"], in: [\"cmd/#\"]}}"),                     \
-    KEY("shared_groups", STRING, RELOAD | TREE, shared_groups, "", 0, MB, NULL,                              \
-        "settings of shared subscriptions by their share names, see docs/guide/work-queues.md; empty: none", \
-        "Name a group here when its workers may hang, or its jobs may fail.",                                \
-        "{jobs: {ack_timeout: 30s, max_attempts: 5, dead_letter_topic: dead}}"),                             \
-    KEY("histories", STRING, RELOAD | TREE, histories, "", 0, MB, NULL,                                      \
-        "histories by their names, each of which records the messages of a topic filter; empty: none",       \
-        "Name a history here when clients need the past messages of a topic.",                               \
-        "{plant: {topic: \"plant/#\", max_age: 7d, max_bytes: 1GB}}"),                                       \
-    KEY("rule_engine.rules", STRING, RELOAD | TREE, rules, "", 0, MB, NULL,                                  \
+    KEY("rule_engine.rules", STRING, RELOAD | TREE | OWN_API, rules, "", 0, MB, NULL,                        \
         "rules by their ids, each with sql and actions, see docs/guide/rules.md; empty: none",                     \
         "Use it to make other messages of messages, or to send them to servers.",                            \
         "{hot: {sql: \"SELECT * FROM 'plant/#' WHERE payload.t > 30\", actions: [{function: console}]}}"),   \
-    KEY("rule_engine.connectors", STRING, RELOAD | TREE | SECRET, connectors, "", 0, MB, NULL,               \
+    KEY("rule_engine.connectors", STRING, RELOAD | TREE | SECRET | PER_NODE | OWN_API, connectors, "", 0, MB, NULL, \
         "servers that rules send to, by type and name; empty: none",                                         \
         "Name a server here before an action sends to it.", "{http: {srv: {url: \"https://example.com\"}}, mqtt: {head: {server: \"192.0.2.20:1883\"}}}"), \
-    KEY("rule_engine.actions", STRING, RELOAD | TREE | SECRET, actions, "", 0, MB, NULL,                     \
+    KEY("rule_engine.actions", STRING, RELOAD | TREE | SECRET | OWN_API, actions, "", 0, MB, NULL,           \
         "what rules send to servers, by type and name; empty: none",                                         \
         "Describe it here, and name it in the actions of a rule.",                                           \
         "{http: {hook: {connector: srv, parameters: {path: /messages}}}}"),                                  \
-    KEY("rule_engine.sources", STRING, RELOAD | TREE | SECRET, sources, "", 0, MB, NULL,                     \
+    KEY("rule_engine.sources", STRING, RELOAD | TREE | SECRET | PER_NODE | OWN_API, sources, "", 0, MB, NULL, \
         "what rules get from servers, by type and name; empty: none",                                        \
         "Describe here what rules shall get from another broker, and name it after FROM.",                   \
         "{mqtt: {in: {connector: head, parameters: {topic: \"cmd/#\"}}}}"),                                  \
-    KEY("rule_engine.allow_link_local", BOOL, 0, rules_link_local, "false", 0, 0, NULL,                      \
+    KEY("rule_engine.allow_link_local", BOOL, PER_NODE | OWN_API, rules_link_local, "false", 0, 0, NULL,     \
         "let rules send to addresses such as 169.254.0.0/16, where cloud metadata services listen",          \
         "Switch it on only when your server has such an address.", "true"),                                  \
-    KEY("plugins.dir", PATH, RELOAD, plugins_dir, "/usr/lib/covey/plugins", 0, 0, NULL,                      \
+    KEY("plugins.dir", PATH, RELOAD | ACCESS | PER_NODE, plugins_dir, "/usr/lib/covey/plugins", 0, 0, NULL,  \
         "folder of plugins whose file is named without a path",                                              \
         "Change it to keep your plugins elsewhere. Only root or the user of the node may write there.",      \
         "/opt/covey/plugins"),                                                                               \
-    KEY("plugins.exhook", STRING, RELOAD | TREE | SECRET, exhook, "", 0, MB, NULL,                           \
+    KEY("plugins.exhook", STRING, RELOAD | TREE | SECRET | ACCESS, exhook, "", 0, MB, NULL,                  \
         "servers of hooks made for EMQX by their names, each with url, see docs/guide/plugins.md; empty is none",  \
         "Name your ExHook server here to have Covey ask it.",                                                \
         "{mine: {url: \"http://127.0.0.1:9000\"}}"),                                                         \
-    KEY("plugins.mosquitto", STRING, RELOAD | TREE | SECRET, plugins, "", 0, MB, NULL,                       \
+    KEY("plugins.mosquitto", STRING, RELOAD | TREE | SECRET | ACCESS, plugins, "", 0, MB, NULL,              \
         "plugins made for Mosquitto by their names, each with file and options, see docs/guide/plugins.md; empty is none", \
         "Name a plugin here to run it.",                                                                     \
         "{dynsec: {file: mosquitto_dynamic_security.so, options: [config_file /var/lib/covey/dynsec.json]}}")

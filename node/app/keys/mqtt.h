@@ -7,7 +7,7 @@
 /* clang-format off */
 
 #define MQTT_KEYS                                                                                            \
-    KEY("mqtt.allow_anonymous", ENUM, RELOAD, mqtt.allow_anonymous, "auto", 0, 0, autos,                     \
+    KEY("mqtt.allow_anonymous", ENUM, RELOAD | ACCESS | COPIED, mqtt.allow_anonymous, "auto", 0, 0, autos,   \
         "let in clients that no authentication method has checked; auto: only where just this machine can connect and no method is configured", \
         "Set it to true only where everybody who reaches the node may publish and subscribe.", "true"),      \
     KEY("mqtt.max_packet_size", SIZE, RELOAD, mqtt.max_packet_size, "1MB", 64, 256 * MB, NULL,               \
@@ -17,14 +17,17 @@
     KEY("mqtt.max_clientid_len", INT, RELOAD, mqtt.max_clientid_len, "65535", 23, 65535, NULL,               \
         "longest client id, in bytes",                                                                       \
         "Lower it to refuse ids that cannot be yours.", "64"),                                               \
-    KEY("mqtt.use_username_as_clientid", BOOL, RELOAD, mqtt.use_username_as_clientid, "false", 0, 0, NULL,   \
+    KEY("mqtt.use_username_as_clientid", BOOL, RELOAD | ACCESS | COPIED | SINCE_0_4,                         \
+        mqtt.use_username_as_clientid, "false", 0, 0, NULL,                                                  \
         "replace each client id by the user name, and refuse clients without one",                           \
         "Switch it on when each user has one device, and the ACL relies on the client id.", "true"),         \
-    KEY("mqtt.client_attrs", STRING, RELOAD | MAP, mqtt.client_attrs.text, "", 0, 4096, NULL,                \
+    KEY("mqtt.client_attrs", STRING, RELOAD | MAP | ACCESS | COPIED | SINCE_0_4,                             \
+        mqtt.client_attrs.text, "", 0, 4096, NULL,                                                           \
         "attributes that a login gives to each client, from ${username}, ${username_domain}, ${jwt.CLAIM}, ${login.NAME}, ${cert_common_name}, ${cert_organization} or ${cert_unit}; the attribute tenant gives each tenant its own topics and client ids; empty: none", \
         "Set it to use ${client_attrs.NAME} in ACLs and mountpoints. A change disconnects the clients.",     \
         "{site: \"${jwt.site}\"}"),                                                                          \
-    KEY("mqtt.publisher_properties", STRING, RELOAD | MAP, mqtt.publisher_properties.text, "", 0, 4096, NULL, \
+    KEY("mqtt.publisher_properties", STRING, RELOAD | MAP | ACCESS | COPIED | SINCE_0_4,                     \
+        mqtt.publisher_properties.text, "", 0, 4096, NULL,                                                   \
         "user properties that Covey sets in each message and will, in place of the client's own of these names, from ${username}, ${clientid}, ${peerhost}, ${cert_common_name} and ${client_attrs.NAME}; empty: none", \
         "Set it when subscribers must know who has published a message. A change disconnects the clients.",  \
         "{from: \"${username}\"}"),                                                                          \

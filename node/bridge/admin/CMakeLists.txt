@@ -5,4 +5,6 @@ covey_module(NAME node_bridge_admin SOURCES
   bridges_cluster.c
   command_bridges.c
   module.c
+  setting_former.c
+  settings.c
   DEPS node_rules_admin node_admin_settings)

@@ -17,7 +17,7 @@ enum { BRIDGE_KEY_MAX = sizeof "bridges." + BRIDGE_NAME_MAX + 1, TEST_TIMEOUT_MS
 static bool key_of_call(struct api_call *c, char key[BRIDGE_KEY_MAX])
 {
     snprintf(key, BRIDGE_KEY_MAX, "bridges.%s", api_param(c, 0));
-    if (setting_section_kind(key) != SECTION_BRIDGE)
+    if (!setting_is_member_of(key, "bridges"))
         api_fail(c, 400, "BAD_REQUEST", "A name has 1 to %d letters, digits, _ and -.", BRIDGE_NAME_MAX);
     return !c->status;
 }

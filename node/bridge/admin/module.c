@@ -7,6 +7,7 @@
 #include "node/bridge/admin/bridges.h"
 #include "node/bridge/admin/bridges_cluster.h"
 
+extern const struct setting_section bridges_section;
 extern const struct api_route api_routes_bridges[];
 extern const struct command commands_bridges[];
 
@@ -31,6 +32,7 @@ static bool bridges_serve(struct admin_env *env, const struct peer_request *r)
 }
 
 const struct admin_module bridges_module = {
+    .sections = {&bridges_section},
     .routes = {api_routes_bridges},
     .commands = {commands_bridges},
     .help_groups = {[HELP_INTEGRATION] = "bridges"},

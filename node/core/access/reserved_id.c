@@ -18,9 +18,9 @@ static const char *id_reservation(const struct settings *node, struct bytes id)
     return NULL;
 }
 
-static const char *session_id_reservation(const struct session *s)
+const char *session_id_reservation(const struct settings *node, const struct session *s)
 {
-    return s->has_tenant || s->is_history ? NULL : id_reservation(s->shard->settings, session_id(s));
+    return s->has_tenant || s->is_history ? NULL : id_reservation(node, session_id(s));
 }
 
 const char *reserved_id_refusal(const struct conn *c, struct bytes id)
@@ -35,7 +35,7 @@ const char *reserved_id_refusal(const struct conn *c, struct bytes id)
 
 const char *conn_id_reservation(const struct conn *c)
 {
-    return c->session && !c->is_tunnel ? session_id_reservation(c->session) : NULL;
+    return c->session && !c->is_tunnel ? session_id_reservation(c->shard->settings, c->session) : NULL;
 }
 
 bool settings_reserve_more_ids(const struct settings *before, const struct settings *after)
@@ -49,7 +49,7 @@ bool settings_reserve_more_ids(const struct settings *before, const struct setti
 void reserved_id_log(const struct session *s)
 {
     char id[LOG_ESCAPED_MAX];
-    const char *why = session_id_reservation(s);
+    const char *why = session_id_reservation(s->shard->settings, s);
     if (why)
         LOG(s->shard->node->conf.log, LOG_WARNING, "session cannot be resumed client_id=\"%s\" why=\"%s\"",
             log_escape(id, session_id(s)), why);

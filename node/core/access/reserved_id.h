@@ -21,6 +21,8 @@ static inline bool client_id_is_reservable(struct bytes id)
 const char *reserved_id_refusal(const struct conn *c, struct bytes id);
 /* Returns why the settings now reserve the id of this client, or NULL. A tunnel is left to its edge. */
 const char *conn_id_reservation(const struct conn *c);
+/* Returns why these settings reserve the id that the session's client has chosen, or NULL. */
+const char *session_id_reservation(const struct settings *node, const struct session *s);
 bool settings_reserve_more_ids(const struct settings *before, const struct settings *after);
 /* Logs a warning if the settings reserve the id that the session's client has chosen. */
 void reserved_id_log(const struct session *s);

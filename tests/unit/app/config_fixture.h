@@ -5,6 +5,7 @@
 /* Loads a configuration from text and compares everything that is said about it. */
 
 #include "node/app/config/config_load.h"
+#include "node/app/modules.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -274,5 +274,6 @@ int main(void)
         cmocka_unit_test(values_are_checked_with_each_other),
         cmocka_unit_test(unix_listeners),
     };
+    modules_set(covey_modules);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -279,5 +279,6 @@ int main(void)
         cmocka_unit_test(the_mesh_gets_what_is_configured),
         cmocka_unit_test(the_defaults_are_those_of_the_parts),
     };
+    modules_set(covey_modules);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -123,5 +123,6 @@ int main(void)
         cmocka_unit_test(service_variables_are_not_ours),
         cmocka_unit_test(places_of_the_default_file_are_of_its_node),
     };
+    modules_set(covey_modules);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

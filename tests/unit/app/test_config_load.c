@@ -435,5 +435,6 @@ int main(void)
         cmocka_unit_test(differences_are_found),
         cmocka_unit_test(pins_count_over_everything),
     };
+    modules_set(covey_modules);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -168,5 +168,6 @@ int main(void)
         cmocka_unit_test(keys_are_explained),
         cmocka_unit_test(tables_are_sound),
     };
+    modules_set(covey_modules);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

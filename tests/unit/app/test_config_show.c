@@ -240,7 +240,7 @@ static void keys_are_listed(void **state)
     (void)state;
     config_keys_show(out);
     fclose(out);
-    assert_int_equal(occurrences(text, "\n"), config_keys_n);
+    assert_int_equal(occurrences(text, "\n"), config_keys_n());
     assert_non_null(strstr(text, "listeners.tcp.<name>.bind: 127.0.0.1:1883  # address and port"));
     assert_non_null(strstr(text, "mqtt.max_inflight: 32  # QoS 1 and 2"));
     free(text);
@@ -281,13 +281,13 @@ static void near_keys_are_suggested(void **state)
 static void every_key_is_complete(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < config_keys_n; i++) {
-        const struct config_key *key = &config_keys[i];
+    for (size_t i = 0; i < config_keys_n(); i++) {
+        const struct config_key *key = &config_keys()[i];
         assert_true(strlen(key->meaning) > 8 && key->meaning[strlen(key->meaning) - 1] != '.');
         assert_non_null(key->def);
         assert_int_equal(key->type == CONFIG_ENUM || key->type == CONFIG_SET, key->choices != NULL);
         for (size_t j = 0; j < i; j++)
-            assert_string_not_equal(key->path, config_keys[j].path);
+            assert_string_not_equal(key->path, config_keys()[j].path);
     }
 }
 
@@ -299,8 +299,8 @@ static void trees_are_valid(void)
     size_t n;
     FILE *out = open_memstream(&yaml, &n);
     const char *section = "";
-    for (size_t i = 0; i < config_keys_n; i++) {
-        const struct config_key *key = &config_keys[i];
+    for (size_t i = 0; i < config_keys_n(); i++) {
+        const struct config_key *key = &config_keys()[i];
         size_t section_n = strcspn(key->path, ".");
         if (!(key->flags & CONFIG_F_TREE))
             continue;
@@ -330,8 +330,8 @@ static void examples_are_valid(void **state)
 {
     struct config_arena *arena = config_arena_new();
     (void)state;
-    for (size_t i = 0; i < config_keys_n; i++) {
-        const struct config_key *key = &config_keys[i];
+    for (size_t i = 0; i < config_keys_n(); i++) {
+        const struct config_key *key = &config_keys()[i];
         struct config_value value;
         assert_int_equal(key->when[strlen(key->when) - 1], '.');
         if (!(key->flags & CONFIG_F_TREE) && !config_value_parse(&value, key, key->example, arena))
@@ -360,5 +360,6 @@ int main(void)
         cmocka_unit_test(every_key_is_complete),
         cmocka_unit_test(examples_are_valid),
     };
+    modules_set(covey_modules);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

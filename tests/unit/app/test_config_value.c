@@ -2,6 +2,7 @@
 #include "node/app/config/config_number.h"
 #include "node/app/config/config_value.h"
 #include "node/app/machine/cpus.h"
+#include "node/app/modules.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -372,5 +373,6 @@ int main(void)
         cmocka_unit_test(numbers_survive),
         cmocka_unit_test(workers_are_in_range),
     };
+    modules_set(covey_modules);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

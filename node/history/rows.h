@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_ADMIN_HISTORY_ROWS_H
-#define COVEY_ADMIN_HISTORY_ROWS_H
+#ifndef COVEY_HISTORY_ROWS_H
+#define COVEY_HISTORY_ROWS_H
 
 /* Histories as rows of the API. Every node has the definitions and its own readers, and one node runs each
  * history. */

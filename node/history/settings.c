@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/app/config/config_histories.h"
-
+/* The section `histories` of the configuration. */
 #include "node/admin/secrets/setting_section.h"
-#include "node/app/config/config_arena.h"
 #include "node/core/history/definition.h"
+#include "node/core/settings.h"
+#include "node/history/settings_change.h"
+#include "proto/base/mem.h"
 #include "proto/topic/topic.h"
 
 #include <ctype.h>
-#include <stdio.h>
+#include <stdlib.h>
 
 static const struct schema_key history_keys[] = {
     SCHEMA_KEY("topic", TEXT, "the topic filter whose messages are recorded; it cannot change",
@@ -24,23 +25,32 @@ static const struct schema_key history_keys[] = {
     {0},
 };
 
-struct schema config_history_schema(void)
+struct history_confs {
+    json_t *held; /* owns the strings of the definitions */
+    struct history_definition v[HISTORIES_MAX];
+    const char **readers[HISTORIES_MAX];
+    uint32_t n;
+};
+
+static struct schema history_schema(void)
 {
     return (struct schema){.shared = history_keys};
 }
 
-static void readers_read(struct history_definition *d, struct config_arena *arena, const json_t *list,
-                         struct schema_report *report)
+/* Returns the list that d->readers points to, from malloc(), or NULL. */
+static const char **readers_read(struct history_definition *d, const json_t *list,
+                                 struct schema_report *report)
 {
     if (!list || json_is_null(list))
-        return;
-    const char **names = config_arena_alloc(arena, (json_array_size(list) + 1) * sizeof *names);
+        return NULL;
+    const char **names = mem_zalloc((json_array_size(list) + 1) * sizeof *names);
     d->readers = names;
     for (size_t i = 0; i < json_array_size(list); i++)
         if (json_string_length(json_array_get(list, i)))
-            names[d->readers_n++] = config_arena_str(arena, json_string_value(json_array_get(list, i)));
+            names[d->readers_n++] = json_string_value(json_array_get(list, i));
     if (!json_is_array(list) || d->readers_n < json_array_size(list))
         schema_report_add(report, SCHEMA_FATAL, "readers", "must be a list of user names");
+    return names;
 }
 
 /* Somebody who writes 30 may mean days, and would lose nearly all messages. */
@@ -78,65 +88,94 @@ static void overlaps_check(const struct history_definition *all, uint32_t n, str
     }
 }
 
-static struct history_definition definition_read(struct config_arena *arena, const char *name,
-                                                 const json_t *record, struct schema_report *report)
+static void definition_read(void *ctx, const char *name, json_t *record, struct schema_report *report)
 {
-    const struct schema schema = config_history_schema();
+    struct history_confs *confs = ctx;
+    const struct schema schema = history_schema();
+    unit_require(record, "max_age", "30d", report);
+    unit_require(record, "max_bytes", "500MB", report);
+    if (!schema_check(&schema, record, report))
+        return;
     json_t *values = schema_resolve(&schema, record);
     struct history_definition d = {
-        .name = config_arena_str(arena, name),
-        .topic = config_arena_str(arena, json_str(values, "topic")),
+        .name = name,
+        .topic = json_str(values, "topic"),
         .age_ms_max = (uint64_t)json_integer_value(json_object_get(values, "max_age")),
         .bytes_max = (uint64_t)json_integer_value(json_object_get(values, "max_bytes")),
         .qos = (uint8_t)json_integer_value(json_object_get(values, "qos"))};
     struct topic_filter f;
-    readers_read(&d, arena, json_object_get(values, "readers"), report);
-    json_decref(values);
-    if (setting_section_kind(config_arena_printf(arena, "histories.%s", name)) != SECTION_HISTORY)
+    confs->readers[confs->n] = readers_read(&d, json_object_get(values, "readers"), report);
+    json_push(confs->held, values);
+    if (!setting_member_section(report->prefix))
         schema_report_add(report, SCHEMA_FATAL, "", "must have a name of at most %d letters, digits, _ and -",
                           HISTORY_NAME_MAX);
     if (topic_filter_parse(bytes_str(d.topic), 0, &f) != TOPIC_OK || f.group.n ||
         client_id_is_history(f.filter))
         schema_report_add(report, SCHEMA_FATAL, "topic",
                           "must be a topic filter, without $share/NAME/ or $history/");
-    return d;
+    confs->v[confs->n++] = d;
+    overlaps_check(confs->v, confs->n, report);
 }
 
-void config_histories_read(struct config *conf, struct schema_report *report)
+static void *history_confs_parse(const char *text, struct schema_report *report)
 {
-    if (!*conf->histories)
-        return;
-    json_t *record, *all = json_loads(conf->histories, JSON_REJECT_DUPLICATES, NULL);
-    if (!json_is_object(all) || json_object_size(all) > HISTORIES_MAX) {
+    if (!*text)
+        return NULL;
+    json_t *all = json_loads(text, JSON_REJECT_DUPLICATES, NULL);
+    struct history_confs *confs = mem_zalloc(sizeof *confs);
+    confs->held = json_pack("[o?]", all);
+    if (json_is_object(all) && json_object_size(all) <= HISTORIES_MAX)
+        section_members_each(all, report, definition_read, confs);
+    else
         schema_report_add(report, SCHEMA_FATAL, "", "must be a map of at most %d histories by their names",
                           HISTORIES_MAX);
-        json_decref(all);
-        return;
-    }
-    const struct schema schema = config_history_schema();
-    struct history_definition *definitions =
-        config_arena_alloc(conf->arena, json_object_size(all) * sizeof *definitions);
-    const size_t prefix_n = strlen(report->prefix);
-    const char *name;
-    conf->history_definitions = definitions;
-    json_object_foreach (all, name, record) {
-        snprintf(report->prefix + prefix_n, sizeof report->prefix - prefix_n, ".%s", name);
-        unit_require(record, "max_age", "30d", report);
-        unit_require(record, "max_bytes", "500MB", report);
-        if (!schema_check(&schema, record, report))
-            continue;
-        definitions[conf->histories_n++] = definition_read(conf->arena, name, record, report);
-        overlaps_check(definitions, conf->histories_n, report);
-    }
-    report->prefix[prefix_n] = 0;
-    json_decref(all);
+    return confs;
 }
 
-void config_histories_close(struct config *conf)
+static void history_confs_free(void *parsed)
+{
+    struct history_confs *confs = parsed;
+    for (uint32_t i = 0; i < confs->n; i++)
+        free(confs->readers[i]);
+    json_decref(confs->held);
+    free(confs);
+}
+
+static void history_settings_fill(const void *parsed, struct settings *settings)
+{
+    const struct history_confs *confs = parsed;
+    settings->histories = confs->v;
+    settings->histories_n = confs->n;
+}
+
+/* Another history may expose the topics of the one that is left out. Recording goes on. */
+static void history_readers_close(void *parsed)
 {
     static const char *const nobody[1];
-    for (uint32_t i = 0; i < conf->histories_n; i++) {
-        conf->history_definitions[i].readers = nobody;
-        conf->history_definitions[i].readers_n = 0;
+    struct history_confs *confs = parsed;
+    for (uint32_t i = 0; i < confs->n; i++) {
+        confs->v[i].readers = nobody;
+        confs->v[i].readers_n = 0;
     }
 }
+
+const struct setting_section histories_section = {
+    .key = "histories",
+    .meaning = "histories by their names, each of which records the messages of a topic filter; empty: none",
+    .when = "Name a history here when clients need the past messages of a topic.",
+    .example = "{plant: {topic: \"plant/#\", max_age: 7d, max_bytes: 1GB}}",
+    .schema = history_schema,
+    .flags = SETTING_ACCESS | SETTING_SINCE_0_4 | SETTING_UNCOMPARED_IN_0_3,
+    .precedes = "rule_engine.rules",
+    .parse = history_confs_parse,
+    .free = history_confs_free,
+    .settings_fill = history_settings_fill,
+    .fail_closed = history_readers_close,
+    .closed = "no MQTT client can read histories here",
+    .check_change = history_change_check,
+    .count_cost = history_cost_count,
+    .costs = history_costs,
+    .cost_text = history_cost_text,
+    .report = history_topics_report,
+    .report_name = "history_topics",
+};

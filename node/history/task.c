@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/history/task.h"
+#include "node/history/task.h"
 
 #include "node/admin/kit/ask.h"
 #include "proto/base/mem.h"

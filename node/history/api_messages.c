@@ -2,8 +2,8 @@
 /* GET /history/messages. */
 #include "node/admin/api/job_rows.h"
 #include "node/admin/api/subject.h"
-#include "node/admin/history/routes.h"
-#include "node/admin/history/task.h"
+#include "node/history/routes.h"
+#include "node/history/task.h"
 #include "node/core/history/definition.h"
 #include "proto/base/mem.h"
 #include "proto/base/units.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The routes below /histories. */
 #include "node/admin/fan.h"
-#include "node/admin/history/routes.h"
-#include "node/admin/history/rows.h"
+#include "node/history/routes.h"
+#include "node/history/rows.h"
 #include "node/admin/list/order.h"
 #include "node/admin/settings/setting_change.h"
 #include "node/admin/walk.h"

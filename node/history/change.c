@@ -2,9 +2,9 @@
 /* Creates, changes and deletes a history. Each of these is a list of steps. */
 #include "node/admin/api_parts.h"
 #include "node/admin/fan.h"
-#include "node/admin/history/routes.h"
-#include "node/admin/history/rows.h"
-#include "node/admin/history/task.h"
+#include "node/history/routes.h"
+#include "node/history/rows.h"
+#include "node/history/task.h"
 #include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_table.h"
 #include "node/core/history/definition.h"
@@ -243,7 +243,7 @@ static void history_change_begin(struct api_call *c, const char *name, change_st
 {
     struct history_change h = {.step = steps, .name = name, .started_ms = mono_ms()};
     snprintf(h.key, sizeof h.key, HISTORY_KEY_PREFIX "%s", name);
-    if (setting_section_kind(h.key) != SECTION_HISTORY) {
+    if (!setting_member_section(h.key)) {
         api_fail(c, 400, "BAD_REQUEST", "The name of a history has 1 to %d letters, digits, _ and -.",
                  HISTORY_NAME_MAX);
         return;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_ADMIN_HISTORY_TASK_H
-#define COVEY_ADMIN_HISTORY_TASK_H
+#ifndef COVEY_HISTORY_TASK_H
+#define COVEY_HISTORY_TASK_H
 
 /* A read or a deletion that a worker runs for the admin thread (node/core/history/request.h). A call of the
  * API polls its task, so the call can end at any time. */

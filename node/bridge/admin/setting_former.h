@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_ADMIN_SETTINGS_SETTING_FORMER_H
-#define COVEY_ADMIN_SETTINGS_SETTING_FORMER_H
+#ifndef COVEY_BRIDGE_ADMIN_SETTING_FORMER_H
+#define COVEY_BRIDGE_ADMIN_SETTING_FORMER_H
 
 /* The former topics in the cluster settings of bridges. A state has them as "former", beside its value. */
 

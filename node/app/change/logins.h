@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_APP_SETTING_TRIAL_H
-#define COVEY_APP_SETTING_TRIAL_H
+#ifndef COVEY_APP_CHANGE_LOGINS_H
+#define COVEY_APP_CHANGE_LOGINS_H
 
 /* Tries the server of a login method or a user source, with a client that nobody has. */
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/settings/setting_former.h"
+#include "node/bridge/admin/setting_former.h"
 
 #include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_table.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/admin/history/rows.h"
+#include "node/history/rows.h"
 
 #include "node/admin/kit/ask.h"
 #include "node/admin/secrets/setting_section.h"

@@ -4,12 +4,13 @@
 
 #include "node/admin/command.h"
 #include "node/admin/command/listings.h"
-#include "node/admin/history/rows.h"
+#include "node/history/rows.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/metrics/exposition.h"
 #include "node/core/history/info.h"
 #include "proto/base/check.h"
 
+extern const struct setting_section histories_section;
 extern const struct api_route api_routes_histories[], api_routes_history_messages[];
 extern const struct command commands_history[];
 extern const struct admin_module history_module;
@@ -136,6 +137,7 @@ static const struct ctl_listing history_listings[] = {
 };
 
 const struct admin_module history_module = {
+    .sections = {&histories_section},
     .routes = {api_routes_histories, api_routes_history_messages},
     .commands = {commands_history},
     .help_groups = {[HELP_MESSAGES] = "history"},

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COVEY_ADMIN_HISTORY_ROUTES_H
-#define COVEY_ADMIN_HISTORY_ROUTES_H
+#ifndef COVEY_HISTORY_ROUTES_H
+#define COVEY_HISTORY_ROUTES_H
 
 /* The parts of the routes that are in other files than their tables. */
 
