@@ -106,6 +106,7 @@ covey_library(NAME node_admin SOURCES
   replica/replica.c
   replica/stored_state.c
   replica/table_list.c
+  replica/version.c
   routes.c
   secret.c
   secrets/export_secrets.c

@@ -236,7 +236,8 @@ static bool body_read(struct api_call *c, const struct front_request *r)
         return r->body.n == 0 || refuse(c, 400, "BAD_REQUEST", "This call takes no body.");
     if (c->route->has_optional_body && !r->body.n)
         return true;
-    if (c->route->takes_file && (!front_has_type(r, "application/json") || json_object_size(c->query)))
+    const bool has_file_query = json_object_size(c->query) > (json_object_get(c->query, "dry_run") != NULL);
+    if (c->route->takes_file && (!front_has_type(r, "application/json") || has_file_query))
         return file_read(c, r);
     if (!front_has_type(r, "application/json"))
         return refuse(c, 415, "UNSUPPORTED_MEDIA_TYPE", "The body must be application/json.");

@@ -11,6 +11,7 @@
 #include "node/backup/transfer.h"
 #include "node/io/devices/registry.h"
 #include "node/schema/change_plan.h"
+#include "node/users/device_change.h"
 #include "node/users/devices.h"
 #include "node/users/switch_table.h"
 #include "proto/base/clock.h"
@@ -308,14 +309,25 @@ static enum err apply_piece(struct call *c)
     return transfer_apply(&t->batch, c->env->conf.io) == RC_SUCCESS ? e : ERR_NOSPC;
 }
 
+/* The users, ACLs and switches of an import are one change, which an undo takes back. */
+static void imported_devices_load(struct call *c, const struct transfer_counts *n)
+{
+    struct device_change change;
+    device_change_init(&change, c->env->conf.node, 0, DEVICE_CHANGE_REAL);
+    if (n->of[DUMP_DEVICE])
+        devices_load_imported(c->env->api->devices, &change, c->env->conf.store);
+    if (n->of[DUMP_SWITCH])
+        switch_table_load_imported(c->env->switches, &change);
+    c->changes = json_incref(change.list);
+    device_change_fini(&change);
+    writer_flush(c->env->conf.writer); /* an undo may follow at once */
+}
+
 static void import_report(struct call *c, enum err e)
 {
     const struct transfer_counts *n = &transfer_of(c)->batch.counts;
     accounts_read_again(c->env->accounts);
-    if (n->of[DUMP_DEVICE])
-        devices_load_imported(c->env->api->devices, c->env->conf.store);
-    if (n->of[DUMP_SWITCH])
-        switch_table_load_imported(c->env->switches);
+    imported_devices_load(c, n);
     struct text cautions = {0};
     setting_import_apply(&transfer_of(c)->settings, c->env, &cautions);
     replica_compare(c->env->api->replica);

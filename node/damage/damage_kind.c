@@ -2,6 +2,7 @@
 #include "node/damage/damage_kind.h"
 
 #include "node/admin/env.h"
+#include "node/users/undo_log.h"
 #include "proto/base/check.h"
 
 enum { NOWHERE = UINT8_MAX, CLOSES_ALL = CLOSES_CLIENTS | CLOSES_API };
@@ -20,6 +21,7 @@ static const struct damage_kind damage_kinds[] = {
     {STORE_META, "http/gone/", "deleted_account", COPY_SHARED, CLOSES_API, 0},
     {STORE_META, DAMAGE_SALVAGE_KEY, "lost_in_salvage", COPY_MEMBERS, CLOSES_ALL, NOWHERE},
     {STORE_META, "rules/", "rule_engine", COPY_SHARED, 0, 0},
+    {STORE_META, UNDO_LOG_PREFIX, "undo_log", COPY_NONE, 0, NOWHERE},
     {STORE_META, "history/", "merge_history", COPY_SHARED, 0, 0},
     {STORE_META, "outbox/", "outbox_message", COPY_NONE, 0, NOWHERE},
     {STORE_META, "owner/", "usage_of_limit", COPY_NONE, 0, NOWHERE},

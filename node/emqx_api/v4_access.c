@@ -81,6 +81,33 @@ static void user_plan(struct v4_request *r)
     v4_call_add(r, json_str(r->params, "username"));
 }
 
+/* Adds a call that changes a user, and passes `dry_run` on. */
+static struct v4_call *user_change_add(struct v4_request *r, const char *name)
+{
+    struct v4_call *call = v4_call_add(r, name);
+    if (json_str(r->params, "dry_run") || json_bool(r->params, "dry_run", false))
+        call->query = json_pack("{ss}", "dry_run",
+                                json_str(r->params, "dry_run") ? json_str(r->params, "dry_run") : "true");
+    return call;
+}
+
+static void user_change_plan(struct v4_request *r)
+{
+    user_change_add(r, json_str(r->params, "username"));
+}
+
+/* Returns a reference to the answer of a dry run, or NULL. */
+static json_t *dry_run_answer_of(const struct v4_call *call)
+{
+    return json_bool(call->answer, "dry_run", false) ? json_incref(call->answer) : NULL;
+}
+
+static void user_delete_respond(struct v4_request *r)
+{
+    if (r->calls->status == 404 || !v4_call_failed(r, r->calls))
+        v4_succeed(r, dry_run_answer_of(r->calls));
+}
+
 static void user_respond(struct v4_request *r)
 {
     if (r->calls->status == 404 || !v4_call_failed(r, r->calls))
@@ -92,7 +119,7 @@ static void users_add_plan(struct v4_request *r)
     size_t i;
     json_t *item;
     json_array_foreach (r->items, i, item) {
-        json_t *body = v4_call_add(r, NULL)->body = json_object();
+        json_t *body = user_change_add(r, NULL)->body = json_object();
         v4_field_copy(body, "user_id", item, "username");
         v4_field_copy(body, "password", item, "password");
     }
@@ -100,7 +127,7 @@ static void users_add_plan(struct v4_request *r)
 
 static void password_plan(struct v4_request *r)
 {
-    user_plan(r);
+    user_change_plan(r);
     r->calls->body = json_pack("{sO?}", "password", json_object_get(r->params, "password"));
 }
 
@@ -115,12 +142,15 @@ static const char *user_error(const struct v4_call *call)
 static void user_change_respond(struct v4_request *r)
 {
     json_t *results = r->is_batch ? json_object() : NULL;
-    v4_succeed(r, results);
+    v4_succeed(r, results ? results : dry_run_answer_of(r->calls));
     for (size_t i = 0; i < r->calls_n; i++) {
         const char *error = user_error(&r->calls[i]), *name = json_str(r->calls[i].body, "user_id");
         if (results) {
+            json_t *cost = dry_run_answer_of(&r->calls[i]);
             json_put(results, name ? name : "undefined",
-                     error ? json_sprintf("{error,%s}", error) : json_of_str("ok"));
+                     cost    ? cost
+                     : error ? json_sprintf("{error,%s}", error)
+                             : json_of_str("ok"));
         } else if (error) {
             v4_fail(r, 200, V4_FAILED, error);
             json_object_del(r->response, "code"); /* as in 4.3 */
@@ -138,6 +168,6 @@ const struct v4_route v4_routes_access[] = {
     {API_POST, "/auth_username", USERS, users_add_plan, user_change_respond, .body = V4_OBJECT_OR_ARRAY},
     {API_GET, "/auth_username/{username}", USERS "/{}", user_plan, .respond = user_respond},
     {API_PUT, "/auth_username/{username}", USERS "/{}", password_plan, .respond = user_change_respond},
-    {API_DELETE, "/auth_username/{username}", USERS "/{}", user_plan, .respond = v4_deleted_respond},
+    {API_DELETE, "/auth_username/{username}", USERS "/{}", user_change_plan, .respond = user_delete_respond},
     {0},
 };

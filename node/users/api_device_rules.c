@@ -31,14 +31,12 @@ static json_t *with_rules(const char *name_as, const struct registry_record *m)
 
 static json_t *user_row(const struct api_call *c, const struct registry_record *m)
 {
-    (void)c;
-    return with_rules("username", m);
+    return device_version_add(c, m, with_rules("username", m));
 }
 
 static json_t *client_row(const struct api_call *c, const struct registry_record *m)
 {
-    (void)c;
-    return with_rules("clientid", m);
+    return device_version_add(c, m, with_rules("clientid", m));
 }
 
 static const struct registry *registry_of(const struct api_call *c)
@@ -70,7 +68,7 @@ static void source_put(struct api_call *c)
 {
     const bool is_wanted = json_bool(c->body, "enable", true);
     if (acl_has_made(c->env->conf.acl_file) == is_wanted)
-        api_reply(c, 204, NULL);
+        device_store_nothing(c, 204, NULL);
     else if (is_wanted)
         switch_call_run(c, SWITCH_AUTHORIZATION, NULL);
     else
@@ -117,9 +115,8 @@ static void client(struct api_call *c)
 
 static void all_show(struct api_call *c)
 {
-    json_t *o = json_object();
-    json_put(o, "rules", rules_of(registry_find(registry_of(c), REGISTRY_OF_ALL, bytes_str("all"))));
-    api_reply(c, 200, o);
+    const struct registry_record *m = registry_find(registry_of(c), REGISTRY_OF_ALL, bytes_str("all"));
+    api_reply(c, 200, device_version_add(c, m, json_pack("{so}", "rules", rules_of(m))));
 }
 
 /* ---- changing ------------------------------------------------------------------------------------- */
@@ -143,26 +140,9 @@ static bool record_read(struct api_call *c, struct registry_record *m, enum regi
     return !c->status;
 }
 
-/* Returns true if the call names the entries that it means to replace, and the node has others. */
-static bool put_is_stale(const struct api_call *c, enum registry_kind kind, struct bytes name)
-{
-    const json_t *previous = json_object_get(c->body, "previous_rules");
-    if (!previous)
-        return false;
-    json_t *current = rules_of(registry_find(registry_of(c), kind, name));
-    const bool is_stale = !json_equal(previous, current);
-    json_decref(current);
-    return is_stale;
-}
-
 static void put(struct api_call *c, enum registry_kind kind, struct bytes name)
 {
     struct registry_record m;
-    if (put_is_stale(c, kind, name)) {
-        api_fail(c, 409, "CONFLICT",
-                 "This ACL has changed since you read it. Open it again, and repeat your change.");
-        return;
-    }
     if (record_read(c, &m, kind, name, json_object_get(c->body, "rules")))
         device_store(c, &m, 1, 204, NULL);
     free((void *)(uintptr_t)m.value.p);
@@ -241,42 +221,73 @@ static void all_drop(struct api_call *c)
     drop(c, REGISTRY_OF_ALL, bytes_str("all"));
 }
 
-static bool purge_step(struct api_call *c);
+/* The deletion of all ACLs, which is one change of many pieces. */
+struct purge {
+    struct api_call *call;
+    struct device_change change;
+    enum err result;
+    bool is_last; /* no piece follows the one that is being stored */
+};
 
-/* Deletes as many ACLs as one change may have; purge_step() goes on with the rest. */
-static void purge(struct api_call *c)
+static void purge_free(void *state)
 {
-    const struct registry *r = registry_of(c);
-    struct registry_record *v = mem_alloc(DEVICES_CHANGES_MAX * sizeof *v);
-    uint32_t n = 0;
+    device_change_fini(&((struct purge *)state)->change);
+    free(state);
+}
+
+static void on_purged(void *arg, enum err result)
+{
+    struct purge *p = arg;
+    p->result = result;
+    api_call_wake(p->call);
+}
+
+/* The names are copies, because the change frees the records. */
+static uint32_t purge_gather(const struct registry *r, uint32_t skip, struct registry_record *v)
+{
+    uint32_t n = 0, seen = 0;
     for (enum registry_kind kind = REGISTRY_OF_CLIENT; kind <= REGISTRY_OF_ALL; kind++) {
         for (uint32_t at = 0; at < registry_places(r, kind) && n < DEVICES_CHANGES_MAX; at++) {
             const struct registry_record *m = registry_at(r, kind, at);
-            if (!m->is_gone) /* the change frees m */
+            if (!m->is_gone && seen++ >= skip)
                 v[n++] = (struct registry_record){.kind = kind,
                                                   .name = bytes_of(mem_dup(m->name.p, m->name.n), m->name.n),
                                                   .is_gone = true};
         }
     }
-    if (!n)
-        api_reply(c, 204, NULL);
-    else if (c->api->is_stopping)
-        api_fail(c, 503, "SERVICE_UNAVAILABLE", "The node is stopping.");
-    else
-        device_store(c, v, n, 204, NULL);
-    if (c->is_waiting && n == DEVICES_CHANGES_MAX)
-        c->step = purge_step;
-    while (n)
-        free((void *)(uintptr_t)v[--n].name.p);
-    free(v);
+    return n;
 }
 
 static bool purge_step(struct api_call *c)
 {
-    device_store_answer(c);
-    if (c->status == 204)
-        purge(c);
+    struct purge *p = c->state;
+    struct registry_record *v = mem_alloc(DEVICES_CHANGES_MAX * sizeof *v);
+    uint32_t n =
+        p->is_last ? 0 : purge_gather(registry_of(c), p->change.candidate ? p->change.changed : 0, v);
+    p->is_last = n < DEVICES_CHANGES_MAX;
+    if (p->result != OK) {
+        api_fail(c, 503, "SERVICE_UNAVAILABLE", "It cannot be stored: %s.", err_name(p->result));
+    } else if (!n) {
+        device_change_reply(c, &p->change, 204, NULL);
+    } else if (c->api->is_stopping) {
+        api_fail(c, 503, "SERVICE_UNAVAILABLE", "The node is stopping.");
+    } else if (device_store_is_possible(c, v, n)) {
+        c->is_waiting = true;
+        devices_put(c->api->devices, &p->change, v, n, on_purged, p);
+    }
+    while (n)
+        free((void *)(uintptr_t)v[--n].name.p);
+    free(v);
     return c->is_waiting;
+}
+
+static void purge(struct api_call *c)
+{
+    struct purge *p = c->state = mem_zalloc(sizeof *p);
+    p->call = c;
+    device_change_init(&p->change, c->env->conf.node, 0, device_call_mode(c));
+    c->state_free = purge_free;
+    c->step = purge_step;
 }
 
 /* ---- the table ------------------------------------------------------------------------------------ */
@@ -288,32 +299,36 @@ API_SHAPE(source_body, "device_rules_source_change",
           API_HAS_WORD("type", "built_in_database", "built_in_database"),
           API_MAY("enable", BOOL, "true by default; false is refused while the ACL is on"),
           API_MAY("max_rules", ANY, "Ignored"));
-API_SHAPE(user_shape, "device_rules_of_user", API_HAS("username", STRING, "User name"), RULES);
-API_SHAPE(client_shape, "device_rules_of_client", API_HAS("clientid", STRING, "Client id"), RULES);
-API_SHAPE(all_shape, "device_rules_of_all", RULES);
+API_SHAPE(user_shape, "device_rules_of_user", API_HAS("username", STRING, "User name"), RULES,
+          DEVICE_VERSION_FIELD);
+API_SHAPE(client_shape, "device_rules_of_client", API_HAS("clientid", STRING, "Client id"), RULES,
+          DEVICE_VERSION_FIELD);
+API_SHAPE(all_shape, "device_rules_of_all", RULES, DEVICE_VERSION_FIELD);
 /* The name may stand in the body as well, as it does in what GET answers. */
 API_SHAPE(put_body, "device_rules_change", API_MAY("username", STRING, "Ignored: the path names the user"),
-          API_MAY("clientid", STRING, "Ignored: the path names the client"), RULES,
-          API_MAY_OF("previous_rules", ARRAY, device_rule_shape,
-                     "The rules as GET gave them, or [] for none: the call is refused if they have changed"));
+          API_MAY("clientid", STRING, "Ignored: the path names the client"), RULES);
 static const struct api_field users_query[] = {
     WALK_PAGE_FIELDS,
     ORDER_FIELDS("username", "the name"),
     API_MAY("like_username", STRING, "Those with this in their names"),
+    DEVICE_WITH_VERSION_FIELD,
     {0}};
 static const struct api_field clients_query[] = {
     WALK_PAGE_FIELDS,
     ORDER_FIELDS("clientid", "the id"),
     API_MAY("like_clientid", STRING, "Those with this in their ids"),
+    DEVICE_WITH_VERSION_FIELD,
     {0}};
 
 #define ROUTE(method_, path_, role_, run_)                                                                   \
     .method = API_##method_, .path = "/authorization/sources" path_, .scope = API_HERE, .role = API_##role_, \
     .run = run_, .tag = "Devices"
 #define RULES_PATH "/built_in_database/rules/"
-#define SOURCE_BODY \
-    .body = &source_body, .body_form = API_ONE, .refusals = "400 UPDATE_FAILED, 503 SERVICE_UNAVAILABLE"
-#define PUT_BODY .body = &put_body, .body_form = API_ONE, .refusals = "409 CONFLICT"
+#define SOURCE_BODY                                                            \
+    .query = device_dry_run_query, .body = &source_body, .body_form = API_ONE, \
+    .refusals = "400 UPDATE_FAILED, 503 SERVICE_UNAVAILABLE"
+#define PUT_BODY \
+    .query = device_versioned_query, .body = &put_body, .body_form = API_ONE, .refusals = "409 CONFLICT"
 
 const struct api_route api_routes_device_rules[] = {
     {ROUTE(GET, "", VIEWER, sources), .answer = API_LIST, .shape = &source_shape,
@@ -323,32 +338,36 @@ const struct api_route api_routes_device_rules[] = {
      .summary = "Whether the built-in ACL is in force"},
     {ROUTE(PUT, "/built_in_database", ADMIN, source_put), SOURCE_BODY,
      .summary = "Switch the built-in ACL on"},
-    {ROUTE(DELETE, "/built_in_database/rules", ADMIN, purge),
+    {ROUTE(DELETE, "/built_in_database/rules", ADMIN, purge), .query = device_dry_run_query,
      .summary = "Delete every entry of the built-in ACL"},
     {ROUTE(GET, RULES_PATH "users", VIEWER, users), .query = users_query, .answer = API_PAGE,
      .shape = &user_shape, .summary = "A page of the ACLs by user name"},
-    {ROUTE(POST, RULES_PATH "users", ADMIN, users_add), .body = &user_shape, .body_form = API_LIST,
-     .summary = "Create ACLs for user names that have none", .refusals = "409 ALREADY_EXISTS"},
-    {ROUTE(GET, RULES_PATH "users/{username}", VIEWER, user), .answer = API_ONE, .shape = &user_shape,
-     .summary = "The ACL of a user name", .refusals = "404 NOT_FOUND"},
+    {ROUTE(POST, RULES_PATH "users", ADMIN, users_add), .query = device_dry_run_query, .body = &user_shape,
+     .body_form = API_LIST, .summary = "Create ACLs for user names that have none",
+     .refusals = "409 ALREADY_EXISTS"},
+    {ROUTE(GET, RULES_PATH "users/{username}", VIEWER, user), .query = device_show_query, .answer = API_ONE,
+     .shape = &user_shape, .summary = "The ACL of a user name", .refusals = "404 NOT_FOUND"},
     {ROUTE(PUT, RULES_PATH "users/{username}", ADMIN, user_put), PUT_BODY,
      .summary = "Set the ACL of a user name; it is in force for connected clients too"},
-    {ROUTE(DELETE, RULES_PATH "users/{username}", ADMIN, user_drop),
-     .summary = "Delete the ACL of a user name", .refusals = "404 NOT_FOUND"},
+    {ROUTE(DELETE, RULES_PATH "users/{username}", ADMIN, user_drop), .query = device_versioned_query,
+     .summary = "Delete the ACL of a user name", .refusals = "404 NOT_FOUND, 409 CONFLICT"},
     {ROUTE(GET, RULES_PATH "clients", VIEWER, clients), .query = clients_query, .answer = API_PAGE,
      .shape = &client_shape, .summary = "A page of the ACLs by client id"},
-    {ROUTE(POST, RULES_PATH "clients", ADMIN, clients_add), .body = &client_shape, .body_form = API_LIST,
-     .summary = "Create ACLs for client ids that have none", .refusals = "409 ALREADY_EXISTS"},
-    {ROUTE(GET, RULES_PATH "clients/{clientid}", VIEWER, client), .answer = API_ONE, .shape = &client_shape,
-     .summary = "The ACL of a client id", .refusals = "404 NOT_FOUND"},
+    {ROUTE(POST, RULES_PATH "clients", ADMIN, clients_add), .query = device_dry_run_query,
+     .body = &client_shape, .body_form = API_LIST, .summary = "Create ACLs for client ids that have none",
+     .refusals = "409 ALREADY_EXISTS"},
+    {ROUTE(GET, RULES_PATH "clients/{clientid}", VIEWER, client), .query = device_show_query,
+     .answer = API_ONE, .shape = &client_shape, .summary = "The ACL of a client id",
+     .refusals = "404 NOT_FOUND"},
     {ROUTE(PUT, RULES_PATH "clients/{clientid}", ADMIN, client_put), PUT_BODY,
      .summary = "Set the ACL of a client id"},
-    {ROUTE(DELETE, RULES_PATH "clients/{clientid}", ADMIN, client_drop),
-     .summary = "Delete the ACL of a client id", .refusals = "404 NOT_FOUND"},
-    {ROUTE(GET, RULES_PATH "all", VIEWER, all_show), .answer = API_ONE, .shape = &all_shape,
-     .summary = "The ACL of all clients"},
+    {ROUTE(DELETE, RULES_PATH "clients/{clientid}", ADMIN, client_drop), .query = device_versioned_query,
+     .summary = "Delete the ACL of a client id", .refusals = "404 NOT_FOUND, 409 CONFLICT"},
+    {ROUTE(GET, RULES_PATH "all", VIEWER, all_show), .query = device_show_query, .answer = API_ONE,
+     .shape = &all_shape, .summary = "The ACL of all clients"},
     {ROUTE(PUT, RULES_PATH "all", ADMIN, all_put), PUT_BODY, .summary = "Set the ACL of all clients"},
     {ROUTE(POST, RULES_PATH "all", ADMIN, all_put), PUT_BODY, .summary = "The same as PUT"},
-    {ROUTE(DELETE, RULES_PATH "all", ADMIN, all_drop), .summary = "Delete the ACL of all clients"},
+    {ROUTE(DELETE, RULES_PATH "all", ADMIN, all_drop), .query = device_versioned_query,
+     .summary = "Delete the ACL of all clients", .refusals = "409 CONFLICT"},
     {0},
 };

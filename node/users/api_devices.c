@@ -57,7 +57,7 @@ static void database_add(struct api_call *c)
     else if (json_bool(c->body, "enable", true))
         switch_call_run(c, SWITCH_AUTHENTICATION, database_answer);
     else
-        database_answer(c);
+        device_store_nothing(c, 200, database_of(c));
 }
 
 /* Every call names the database; there is one. */
@@ -80,7 +80,7 @@ static bool is_wanted(const struct api_call *c, const struct registry_record *m)
 
 static json_t *listed_user(const struct api_call *c, const struct registry_record *m)
 {
-    json_t *o = user_of(m);
+    json_t *o = device_version_add(c, m, user_of(m));
     if (json_bool(c->query, "with_acl", false) && !m->is_superuser)
         json_put(o, "acl", user_acl_json(c->env->conf.acl_file, m->name));
     return o;
@@ -108,7 +108,7 @@ static void show(struct api_call *c)
 {
     const struct registry_record *m = user_wanted(c);
     if (m)
-        api_reply(c, 200, user_of(m));
+        api_reply(c, 200, device_version_add(c, m, user_of(m)));
 }
 
 /* ---- changing ------------------------------------------------------------------------------------- */
@@ -256,11 +256,10 @@ static void on_file_imported(void *arg)
 static bool file_import_answer(struct api_call *c)
 {
     const struct device_import_state *s = device_import_state(c->state);
-    if (s->why.n)
-        api_fail(c, s->is_refused ? 400 : 503, s->is_refused ? "BAD_REQUEST" : "SERVICE_UNAVAILABLE", "%.*s",
-                 (int)s->why.n, s->why.p);
-    else
-        api_reply(c, 200, json_pack("{s:I}", "success", (json_int_t)s->users));
+    if (!s->why.n)
+        return device_change_reply(c, &s->change, 200, json_pack("{s:I}", "success", (json_int_t)s->users));
+    api_fail(c, s->is_refused ? 400 : 503, s->is_refused ? "BAD_REQUEST" : "SERVICE_UNAVAILABLE", "%.*s",
+             (int)s->why.n, s->why.p);
     return false;
 }
 
@@ -269,6 +268,7 @@ static void file_import(struct api_call *c)
     const struct device_import_conf conf = {.file = json_str(c->body, "name"),
                                             .text = json_bytes(c->body, "content"),
                                             .hash = json_str(c->query, "hash"),
+                                            .mode = device_call_mode(c),
                                             .done = on_file_imported,
                                             .arg = c};
     c->state = device_import_start(c->api, &conf);
@@ -278,7 +278,6 @@ static void file_import(struct api_call *c)
         return;
     }
     c->state_free = file_import_free;
-    c->is_replicated = true;
     c->step = file_import_answer;
     c->is_waiting = true;
 }
@@ -307,7 +306,7 @@ API_SHAPE(database_body, "device_database_new", API_HAS_WORD("mechanism", "passw
           API_MAY("enable", BOOL, "true by default"),
           API_MAY("password_hash_algorithm", OBJECT, "Ignored: new passwords get Argon2id"));
 API_SHAPE(user_shape, "device_user", API_HAS("user_id", STRING, "User name"),
-          API_HAS("is_superuser", BOOL, SUPERUSER),
+          API_HAS("is_superuser", BOOL, SUPERUSER), DEVICE_VERSION_FIELD,
           API_MAY_OF("acl", OBJECT, user_acl_shape, "Only in a list with with_acl, and not of a superuser"));
 API_SHAPE(new_body, "device_user_new",
           {"user_id", API_STRING, API_REQUIRED, 1, 1024, NULL, NULL, "User name"},
@@ -326,6 +325,7 @@ static const struct api_field list_query[] = {
     API_MAY("like_user_id", STRING, "Those with this in their names"),
     API_MAY("is_superuser", BOOL, "Only those who are, or are not"),
     API_MAY("with_acl", BOOL, "Add what the ACL of this node says about each user name"),
+    DEVICE_WITH_VERSION_FIELD,
     {0},
 };
 
@@ -334,6 +334,7 @@ static const struct api_field import_query[] = {
      "As in EMQX. With either, JSON may have the fields of the CSV; these say which of the two a user has"},
     {"hash", API_STRING, 0, 0, 0, USER_LIST_HASHES, NULL,
      "How EMQX made the values of password_hash: its password_hash_algorithm and salt_position"},
+    DEVICE_DRY_RUN_FIELD,
     {0},
 };
 
@@ -344,22 +345,25 @@ static const struct api_field import_query[] = {
 const struct api_route api_routes_devices[] = {
     {ROUTE(GET, "", VIEWER, databases), .answer = API_LIST, .shape = &database_shape,
      .summary = "Where users of devices are kept"},
-    {ROUTE(POST, "", ADMIN, database_add), .body = &database_body, .body_form = API_ONE, .answer = API_ONE,
-     .shape = &database_shape, .summary = "Switch the users of devices on",
+    {ROUTE(POST, "", ADMIN, database_add), .query = device_dry_run_query, .body = &database_body,
+     .body_form = API_ONE, .answer = API_ONE, .shape = &database_shape,
+     .summary = "Switch the users of devices on",
      .refusals = "400 UPDATE_FAILED, 409 ALREADY_EXISTS, 503 SERVICE_UNAVAILABLE"},
     {ROUTE(GET, "/{id}/users", VIEWER, list), .query = list_query, .answer = API_PAGE, .shape = &user_shape,
      .summary = "A page of the users of devices; they are the same on all nodes",
      .refusals = "404 NOT_FOUND"},
-    {ROUTE(POST, "/{id}/users", ADMIN, add), .body = &new_body, .body_form = API_ONE, .answer = API_ONE,
-     .shape = &user_shape, .is_201 = true, .summary = "Add a user of devices",
-     .refusals = "404 NOT_FOUND, 409 ALREADY_EXISTS, 503 BUSY"},
-    {ROUTE(GET, "/{id}/users/{user_id}", VIEWER, show), .answer = API_ONE, .shape = &user_shape,
-     .summary = "One user of devices", .refusals = "404 NOT_FOUND"},
-    {ROUTE(PUT, "/{id}/users/{user_id}", ADMIN, change), .body = &change_body, .body_form = API_ONE,
-     .answer = API_ONE, .shape = &user_shape, .summary = "Change a password, or make a superuser",
-     .refusals = "404 NOT_FOUND, 503 BUSY"},
-    {ROUTE(DELETE, "/{id}/users/{user_id}", ADMIN, user_remove),
-     .summary = "Delete a user of devices, and disconnect its clients", .refusals = "404 NOT_FOUND"},
+    {ROUTE(POST, "/{id}/users", ADMIN, add), .query = device_dry_run_query, .body = &new_body,
+     .body_form = API_ONE, .answer = API_ONE, .shape = &user_shape, .is_201 = true,
+     .summary = "Add a user of devices", .refusals = "404 NOT_FOUND, 409 ALREADY_EXISTS, 503 BUSY"},
+    {ROUTE(GET, "/{id}/users/{user_id}", VIEWER, show), .query = device_show_query, .answer = API_ONE,
+     .shape = &user_shape, .summary = "One user of devices", .refusals = "404 NOT_FOUND"},
+    {ROUTE(PUT, "/{id}/users/{user_id}", ADMIN, change), .query = device_versioned_query,
+     .body = &change_body, .body_form = API_ONE, .answer = API_ONE, .shape = &user_shape,
+     .summary = "Change a password, or make a superuser",
+     .refusals = "404 NOT_FOUND, 409 CONFLICT, 503 BUSY"},
+    {ROUTE(DELETE, "/{id}/users/{user_id}", ADMIN, user_remove), .query = device_versioned_query,
+     .summary = "Delete a user of devices, and disconnect its clients",
+     .refusals = "404 NOT_FOUND, 409 CONFLICT"},
     {ROUTE(POST, "/{id}/import_users", ADMIN, import), .body = &import_body, .body_form = API_LIST,
      .takes_file = true, .query = import_query, .answer = API_ONE, .shape = &imported_shape,
      .summary = "Add or change up to 10,000 users by their hashes, or the users of a file: text/csv, or a "

@@ -5,8 +5,9 @@
 #include "node/admin/fan.h"
 #include "node/admin/reload.h"
 #include "node/admin/routes.h"
+#include "node/admin/replica/version.h"
 #include "node/io/access/acl_file.h"
-#include "node/users/devices.h"
+#include "node/users/device_call.h"
 #include "node/users/switch_table.h"
 #include "proto/base/mem.h"
 
@@ -35,6 +36,7 @@ static json_t *row(const struct api_call *c, enum device_switch s)
     json_put(o, "in_force",
              json_boolean(s == SWITCH_AUTHENTICATION ? devices_are_let_in(c->api->devices)
                                                      : acl_has_made(c->env->conf.acl_file)));
+    json_put(o, "version", api_version_json(switch_version(c->env, s)));
     if (fixed)
         json_put(o, "fixed_by", json_of_str(fixed));
     return o;
@@ -53,6 +55,7 @@ static void list(struct api_call *c)
 struct turning {
     struct api_call *call;
     struct api_call *check; /* lists the switches of all nodes; NULL: not begun */
+    struct device_change change;
     enum err result;
     enum device_switch which;
     void (*on_success)(struct api_call *c);
@@ -62,6 +65,7 @@ static void turning_free(void *state)
 {
     struct turning *t = state;
     api_call_free(t->check);
+    device_change_fini(&t->change);
     free(t);
 }
 
@@ -95,7 +99,9 @@ static void open_nodes_report(struct api_call *c, const struct api_call *check, 
 static bool change_answer(struct api_call *c)
 {
     const struct turning *t = c->state;
-    api_reply(c, 204, NULL);
+    if (t->change.candidate)
+        return device_change_reply(c, &t->change, 204, NULL);
+    device_change_reply(c, &t->change, 204, NULL);
     if (t->result != OK)
         api_fail(c, 503, "SERVICE_UNAVAILABLE", "It cannot be stored: %s.", err_name(t->result));
     else if (c->env->reload && !c->env->reload->follows_cluster)
@@ -120,7 +126,7 @@ static void on_turned(void *arg, enum err result)
     struct turning *t = arg;
     struct api_call *c = t->call;
     t->result = result;
-    if (result != OK || !json_bool(c->body, "enable", true) || c->api->is_stopping) {
+    if (result != OK || t->change.candidate || !json_bool(c->body, "enable", true) || c->api->is_stopping) {
         api_call_wake(c);
         return;
     }
@@ -135,12 +141,15 @@ void switch_call_run(struct api_call *c, enum device_switch s, void (*on_success
                  fixed_by(c->env, s));
         return;
     }
+    if (!api_version_check(c, switch_version(c->env, s)))
+        return;
     struct turning *t = c->state = mem_zalloc(sizeof *t);
     *t = (struct turning){.call = c, .which = s, .on_success = on_success};
     c->state_free = turning_free;
     c->step = change_answer;
-    c->is_waiting = c->is_replicated = true;
-    switch_turn(c->api->switches, s, json_bool(c->body, "enable", true), on_turned, t);
+    c->is_waiting = true;
+    device_change_init(&t->change, c->env->conf.node, 0, device_call_mode(c));
+    switch_turn(c->api->switches, &t->change, s, json_bool(c->body, "enable", true), on_turned, t);
 }
 
 static void change(struct api_call *c)
@@ -158,6 +167,7 @@ API_SHAPE(
     switch_shape, "device_switch", API_HAS_WORD("name", SWITCH_NAMES, "The users of devices, or their ACL"),
     API_HAS("node", STRING, "The node"), API_HAS("enable", BOOL, "Whether the switch is on"),
     API_HAS("in_force", BOOL, "Whether they are used: by the switch, by the key, or because there is a file"),
+    API_MAY("version", STRING, "What a change can name"),
     API_MAY("fixed_by", STRING, "Where the configuration sets the key, which the switch does not override"));
 API_SHAPE(change_body, "device_switch_change", API_HAS("enable", BOOL, "On or off"));
 
@@ -175,10 +185,11 @@ const struct api_route api_routes_switches[] = {
      .path = "/device_switches/{name}",
      .role = API_ADMIN,
      .run = change,
+     .query = device_versioned_query,
      .body = &change_body,
      .body_form = API_ONE,
      .tag = "Devices",
      .summary = "Switch authentication or authorization on or off; every node reloads its configuration",
-     .refusals = "400 UPDATE_FAILED, 404 NOT_FOUND, 503 SERVICE_UNAVAILABLE"},
+     .refusals = "400 UPDATE_FAILED, 404 NOT_FOUND, 409 CONFLICT, 503 SERVICE_UNAVAILABLE"},
     {0},
 };

@@ -5,12 +5,52 @@
 #include "node/admin/api_call.h"
 #include "node/users/devices.h"
 #include "node/admin/replica/pending.h"
+#include "node/admin/settings/setting_cost.h"
+#include "node/admin/replica/version.h"
 #include "node/admin/walk.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
 
+const struct api_field device_dry_run_query[] = {DEVICE_DRY_RUN_FIELD, {0}};
+const struct api_field device_versioned_query[] = {DEVICE_DRY_RUN_FIELD, API_VERSION_FIELD, {0}};
+const struct api_field device_show_query[] = {DEVICE_WITH_VERSION_FIELD, {0}};
+
+enum device_change_mode device_call_mode(const struct api_call *c)
+{
+    return json_bool(c->query, "dry_run", false) ? DEVICE_CHANGE_DRY_RUN : DEVICE_CHANGE_REAL;
+}
+
+static uint64_t record_version(const struct registry_record *m)
+{
+    return m ? m->stamp ^ m->node : 0;
+}
+
+json_t *device_version_add(const struct api_call *c, const struct registry_record *m, json_t *row)
+{
+    if (json_bool(c->query, "with_version", false))
+        json_put(row, "version", api_version_json(record_version(m)));
+    return row;
+}
+
+bool device_change_reply(struct api_call *c, const struct device_change *change, int status, json_t *answer)
+{
+    if (!change->candidate) {
+        c->is_replicated = true;
+        c->changes = json_incref(change->list);
+        api_reply(c, status, answer);
+        return false;
+    }
+    json_t *outcome = device_change_json(change);
+    if (c->route->shape == &device_outcome_shape)
+        json_object_update(outcome, answer);
+    json_decref(answer);
+    cost_reply(c, json_incref(change->candidate), outcome);
+    return c->is_waiting;
+}
+
 struct storing {
+    struct device_change change;
     struct api_call *call;
     json_t *answer;
     int status;
@@ -20,6 +60,7 @@ struct storing {
 static void storing_free(void *state)
 {
     struct storing *s = state;
+    device_change_fini(&s->change);
     json_decref(s->answer);
     free(s);
 }
@@ -31,16 +72,14 @@ static void on_stored(void *arg, enum err result)
     api_call_wake(s->call);
 }
 
-bool device_store_answer(struct api_call *c)
+static bool device_store_answer(struct api_call *c)
 {
     struct storing *s = c->state;
     if (s->result != OK) {
         api_fail(c, 503, "SERVICE_UNAVAILABLE", "It cannot be stored: %s.", err_name(s->result));
         return false;
     }
-    api_reply(c, s->status, s->answer);
-    s->answer = NULL;
-    return false;
+    return device_change_reply(c, &s->change, s->status, json_incref(s->answer));
 }
 
 static void silent_note(void *found, const char *node, enum tables_peer_state state)
@@ -49,7 +88,9 @@ static void silent_note(void *found, const char *node, enum tables_peer_state st
     *(bool *)found |= state == TABLES_PEER_SILENT;
 }
 
-bool device_change_awaits_member(const struct admin_env *env, enum registry_kind kind)
+/* Returns true if the node is closed for damage, and a member that does not answer may have the ACL entries
+ * that it lacks. A change would replace that member's copy. */
+static bool device_change_awaits_member(const struct admin_env *env, enum registry_kind kind)
 {
     bool is_silent = false;
     if (kind != REGISTRY_USER && env->conf.cluster && env->closes & CLOSES_CLIENTS)
@@ -57,16 +98,23 @@ bool device_change_awaits_member(const struct admin_env *env, enum registry_kind
     return is_silent;
 }
 
+bool device_store_is_possible(struct api_call *c, const struct registry_record *v, uint32_t n)
+{
+    if (!devices_have_room(c->api->devices, v, n))
+        api_fail(c, 400, "BAD_REQUEST", DEVICES_FULL);
+    else if (n && device_change_awaits_member(c->env, v->kind))
+        api_fail(c, 503, "STORE_DAMAGED",
+                 "This node may lack ACL entries that a node which is down still has. Start that node, or "
+                 "forget it.");
+    return !c->status;
+}
+
 void device_store(struct api_call *c, struct registry_record *v, uint32_t n, int status, json_t *reply)
 {
-    if (!devices_have_room(c->api->devices, v, n)) {
+    if ((n &&
+         !api_version_check(c, record_version(registry_find(c->env->conf.registry, v->kind, v->name)))) ||
+        !device_store_is_possible(c, v, n)) {
         json_decref(reply);
-        api_fail(c, 400, "BAD_REQUEST", DEVICES_FULL);
-        return;
-    }
-    if (n && device_change_awaits_member(c->env, v->kind)) {
-        json_decref(reply);
-        api_fail(c, 503, "STORE_DAMAGED", DEVICES_AWAIT_MEMBER);
         return;
     }
     struct storing *s = mem_alloc(sizeof *s);
@@ -77,8 +125,16 @@ void device_store(struct api_call *c, struct registry_record *v, uint32_t n, int
     c->state_free = storing_free;
     c->step = device_store_answer;
     c->is_waiting = true;
-    c->is_replicated = true;
-    devices_put(c->api->devices, v, n, on_stored, s);
+    device_change_init(&s->change, c->env->conf.node, 0, device_call_mode(c));
+    devices_put(c->api->devices, &s->change, v, n, on_stored, s);
+}
+
+void device_store_nothing(struct api_call *c, int status, json_t *answer)
+{
+    if (device_call_mode(c) == DEVICE_CHANGE_DRY_RUN)
+        device_store(c, &(struct registry_record){0}, 0, status, answer);
+    else
+        api_reply(c, status, answer);
 }
 
 struct listed {

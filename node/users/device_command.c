@@ -2,7 +2,8 @@
 #include "node/users/device_command.h"
 
 #include "node/admin/api_parts.h"
-#include "node/admin/api_call.h"
+#include "node/admin/command/api_request.h"
+#include "node/admin/settings/setting_cost.h"
 #include "node/users/device_call.h"
 #include "node/users/device_padding.h"
 #include "node/users/device_rules.h"
@@ -49,6 +50,53 @@ void device_rules_unused_put(struct call *c)
                            registry_count(r, REGISTRY_OF_CLIENT));
     if (has_rules && !acl_has_made(c->env->conf.acl_file))
         unused_put(c, "The ACL entries of the dashboard and of covey ctl acl add", "authorization");
+}
+
+/* ---- answers ---- */
+
+json_t *device_command_query(const struct call *c)
+{
+    return json_pack("{sb}", "dry_run", call_is_dry_run(c));
+}
+
+void device_edits_put(struct text *out, const json_t *answer)
+{
+    const json_t *edits = json_object_get(answer, "changes");
+    const long long more = json_int(answer, "changed", 0) - (long long)json_array_size(edits);
+    for (size_t i = 0; i < json_array_size(edits); i++) {
+        const json_t *edit = json_array_get(edits, i);
+        text_add(out, "  ");
+        text_shown(out, json_bytes(edit, "key"));
+        text_add(out, ": ");
+        text_shown(out, json_bytes(edit, "before"));
+        text_add(out, " -> ");
+        text_shown(out, json_bytes(edit, "after"));
+        text_add(out, "\n");
+    }
+    if (more > 0)
+        text_printf(out, "  and %lld more\n", more);
+    if (json_int(answer, "skipped", 0))
+        text_printf(out, "Left as they are, because they have changed again: %lld\n",
+                    (long long)json_int(answer, "skipped", 0));
+}
+
+void device_result_put(struct call *c, const struct api_call *result)
+{
+    const json_t *answer = result->answer;
+    if (!call_is_dry_run(c)) {
+        c->changes = json_incref(result->changes);
+        text_add(&c->out, "ok\n");
+        device_edits_put(&c->out, answer); /* only an undo has any */
+        if (c->then)
+            c->then(c);
+        return;
+    }
+    text_add(&c->out, json_int(answer, "changed", 0) ? "Would change:\n" : "Would change nothing.\n");
+    device_edits_put(&c->out, answer);
+    if (json_int(answer, "not_judged", 0))
+        text_printf(&c->out, SETTING_COST_UNKNOWN "the cost of %lld of these\n",
+                    (long long)json_int(answer, "not_judged", 0));
+    cost_lines_put(&c->out, answer);
 }
 
 /* ---- rules ---------------------------------------------------------------------------------------- */
@@ -120,6 +168,18 @@ static const uint8_t *line_find(struct bytes rules, const struct buffer *line)
     return at < end ? at : NULL;
 }
 
+/* The body is a device_item(). The routes of the API would drop the entries that this version cannot read. */
+static void item_store(struct api_call *c)
+{
+    struct registry_record m = {.kind = (enum registry_kind)json_int(c->body, "table", 0),
+                                .name = json_bytes(c->body, "name"),
+                                .value = json_bytes(c->body, "value"),
+                                .is_gone = json_bool(c->body, "gone", false)};
+    device_store(c, &m, 1, 204, NULL);
+}
+
+static const struct api_route item_route = {.scope = API_HERE, .run = item_store};
+
 static void rules_put(struct call *c, const struct written *w, struct bytes a, struct bytes b)
 {
     struct registry_record m = w->who;
@@ -128,17 +188,16 @@ static void rules_put(struct call *c, const struct written *w, struct bytes a, s
     m.value = bytes_of(text, a.n + b.n);
     m.is_gone = !m.value.n;
     const char *fault = device_record_judge(devices_registry(c->env->api->devices), &m);
+    c->then = device_rules_unused_put;
     if (m.value.n > REGISTRY_RULES_BYTES_MAX)
         call_fail(c, "There are too many ACL entries of this name: they have at most 64 kB.");
     else if (fault)
         call_fail(c, fault);
-    else if (!devices_have_room(c->env->api->devices, &m, 1))
-        call_fail(c, DEVICES_FULL);
-    else if (device_change_awaits_member(c->env, m.kind))
-        call_fail(c, DEVICES_AWAIT_MEMBER);
     else
-        devices_put(c->env->api->devices, &m, 1, call_change_end, call_change(c));
-    c->then = device_rules_unused_put;
+        api_request_run(c, &(struct api_request_conf){.route = &item_route,
+                                                      .query = device_command_query(c),
+                                                      .body = device_item(&m),
+                                                      .put = device_result_put});
     free(text);
 }
 

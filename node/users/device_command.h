@@ -18,6 +18,14 @@ void device_users_unused_put(struct call *c);
  */
 void device_rules_unused_put(struct call *c);
 
+/* Returns the query that passes the command's --dry-run on to its route. */
+json_t *device_command_query(const struct call *c);
+/* Prints a line for each of the "changes" of an answer, and how many more there are. */
+void device_edits_put(struct text *out, const json_t *answer);
+/* Prints the answer of a change: that of a dry run, or "ok" and what c->then adds. */
+struct api_call;
+void device_result_put(struct call *c, const struct api_call *result);
+
 /* `covey ctl acl add` and `del`: the words are those of a rule. */
 void device_rule_add(struct call *c);
 void device_rule_del(struct call *c);

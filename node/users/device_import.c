@@ -39,6 +39,7 @@ static void begin(struct device_import *m);
 static void import_free(struct device_import *m)
 {
     text_fini(&m->state.why);
+    device_change_fini(&m->state.change);
     if (m->text)
         sodium_memzero(m->text, m->prepare.text.n);
     free(m->text);
@@ -70,12 +71,18 @@ static void finish(struct device_import *m)
 
 static void prepare_begin(struct device_import *m);
 static void piece_put(struct device_import *m);
+static void spool_end(struct device_import *m);
 
 /* Ends the storing before the spool's end. can_resume: the spool stays for another try. */
 static void spool_fail(struct device_import *m, const char *what, bool can_resume)
 {
     const struct admin_conf *conf = &m->api->env->conf;
     struct user_spool *spool = &m->prepare.spool;
+    if (m->state.change.candidate) {
+        text_add(&m->prepare.why, "The import was stopped.");
+        spool_end(m);
+        return;
+    }
     LOG(conf->log, LOG_WARNING, "devices import incomplete users=%u stored=%u why=\"%s\"", spool->users,
         m->stored, what);
     text_printf(&m->prepare.why, "%s has stored %u of %u users: %s. %s",
@@ -153,7 +160,15 @@ static void piece_put(struct device_import *m)
     else if (!devices_have_room(m->api->devices, m->records, (uint32_t)n))
         spool_fail(m, "others have been added meanwhile, up to the limit", false);
     else
-        devices_put(m->api->devices, m->records, (uint32_t)n, on_stored, m);
+        devices_put(m->api->devices, &m->state.change, m->records, (uint32_t)n, on_stored, m);
+}
+
+/* The spool's stamp gives the change its id, so an import is one change also across a restart. */
+static void spool_begin(struct device_import *m, enum device_change_mode mode)
+{
+    device_change_fini(&m->state.change);
+    device_change_init(&m->state.change, m->api->env->conf.node, m->prepare.spool.stamp, mode);
+    piece_put(m);
 }
 
 /* ---- from the file to the spool ------------------------------------------------------------------- */
@@ -171,7 +186,7 @@ static void on_prepared(void *arg)
         return;
     }
     m->state.users = m->prepare.spool.users;
-    piece_put(m);
+    spool_begin(m, m->conf.mode);
 }
 
 static void prepare_begin(struct device_import *m)
@@ -199,7 +214,7 @@ static void begin(struct device_import *m)
     const int error = user_spool_open(&m->prepare.spool, conf->data_dir);
     if (!error) {
         m->is_resuming = true;
-        piece_put(m);
+        spool_begin(m, DEVICE_CHANGE_REAL);
         return;
     }
     user_spool_close(&m->prepare.spool, conf->data_dir);
@@ -240,6 +255,7 @@ struct device_import *device_import_start(struct api *api, const struct device_i
                                          .hash = m->hash,
                                          .text = bytes_of(m->text, conf->text.n),
                                          .keeps_superusers = conf->keeps_superusers,
+                                         .is_dry_run = conf->mode == DEVICE_CHANGE_DRY_RUN,
                                          .cost = api->env->conf.password_cost,
                                          .is_node_stopping = &api->is_stopping};
     m->conf = *conf;

@@ -9,15 +9,17 @@
  * thread's. */
 
 #include "node/admin/kit/text.h"
+#include "node/users/device_change.h"
 
 struct api;
 
 /* The import copies these texts. */
 struct device_import_conf {
     const char *file;
-    struct bytes text;       /* p NULL: the file is read from disk */
-    const char *hash;        /* as in struct user_list */
-    bool keeps_superusers;   /* where the file does not say who is one */
+    struct bytes text;     /* p NULL: the file is read from disk */
+    const char *hash;      /* as in struct user_list */
+    bool keeps_superusers; /* where the file does not say who is one */
+    enum device_change_mode mode;
     void (*done)(void *arg); /* called in a later turn of the loop; may be NULL */
     void *arg;
 };
@@ -26,7 +28,8 @@ struct device_import_state {
     bool is_done;
     bool is_refused;        /* the file is at fault, not the node */
     uint32_t users, stored; /* users is 0 until the spool is committed */
-    struct text why;        /* empty: nothing has failed */
+    struct device_change change;
+    struct text why; /* empty: nothing has failed */
 };
 
 /* NULL: too many imports are under way, or the node is stopping. */

@@ -9,6 +9,7 @@
 #include "node/io/access/acl_file.h"
 #include "node/io/devices/registry_merge.h"
 #include "node/io/io.h"
+#include "node/users/undo_log.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/list.h"
@@ -219,8 +220,58 @@ static void on_put(void *arg, enum err result)
     devices_settle(p->devices, put_end, p);
 }
 
-void devices_put(struct devices *d, struct registry_record *v, uint32_t n,
-                 void (*done)(void *arg, enum err result), void *arg)
+/* New users get only a part of the candidate's room, because they seldom concern a known client. */
+static void candidate_add(const struct devices *d, struct device_change *change, struct registry_record *m)
+{
+    json_t *items = json_object_get(change->candidate, "devices");
+    const struct device_edit e = device_edit_of(registry_find(d->conf.registry, m->kind, m->name), m);
+    const bool is_new_user = m->kind == REGISTRY_USER && !e.before.exists;
+    if (!device_change_note(change, &e))
+        return;
+    m->stamp = node_stamp(d->conf.node, own_now_ms());
+    if (json_array_size(items) < (is_new_user ? DEVICES_CHANGES_MAX / 2 : DEVICES_CHANGES_MAX))
+        json_push(items, device_item(m));
+    else
+        change->not_judged++;
+}
+
+static uint64_t live_stamp(const struct registry_record *m)
+{
+    return m && !m->is_gone ? m->stamp : 0;
+}
+
+/* A change of this node, with the batch that stores it. */
+struct logging {
+    struct undo_log *log;
+    struct device_change *change;
+    struct store_batch *batch;
+};
+
+static void own_edit_log(void *logging, const struct registry_record *before,
+                         const struct registry_record *after)
+{
+    const struct logging *l = logging;
+    const struct device_edit e = device_edit_of(before, after);
+    if (device_change_note(l->change, &e))
+        undo_log_add(l->log, l->batch, l->change->id, after->stamp, &e);
+}
+
+/* A node that has missed an earlier change has another old value than the sender, and must not restore it. */
+static void sent_edit_log(const struct devices *d, const json_t *item, const struct registry_record *m,
+                          struct store_batch *batch)
+{
+    const char *id = json_str(item, "change");
+    if (!device_change_id_is_valid(id))
+        return;
+    const struct registry_record *known = registry_known(d->conf.registry, m->kind, m->name);
+    const struct device_edit e = device_edit_of(known, m);
+    if (live_stamp(known) == (uint64_t)json_int(item, "replaces", 0) && (!known || known->stamp < m->stamp) &&
+        !device_state_equals(e.before, e.after))
+        undo_log_add(d->conf.undo_log, batch, id, m->stamp, &e);
+}
+
+static void records_put(struct devices *d, struct device_change *change, struct registry_record *v,
+                        uint32_t n, struct put *p)
 {
     struct node *node = d->conf.node;
     struct change *c = change_new(&d->changes);
@@ -235,6 +286,11 @@ void devices_put(struct devices *d, struct registry_record *v, uint32_t n,
         are_rules |= v[i].kind != REGISTRY_USER;
         json_t *past = before ? device_item(before) : NULL;
         json_t *item = device_item(&v[i]); /* before the merge: v may look into what it replaces */
+        own_edit_log(&(struct logging){d->conf.undo_log, change, &c->batch}, before, &v[i]);
+        if (d->changes.tell)
+            json_put(item, "change", json_of_str(change->id));
+        if (live_stamp(before))
+            json_put(item, "replaces", json_of_u64(before->stamp));
         if (record_merge(d, &v[i], c)) {
             change_add(c, item, past);
         } else { /* there are as many as there may be */
@@ -246,9 +302,23 @@ void devices_put(struct devices *d, struct registry_record *v, uint32_t n,
     if (are_rules)
         rules_follow(d);
     clients_follow(d, user_changes);
+    undo_log_flush(d->conf.undo_log, &c->batch);
+    change_submit(c, on_put, p);
+}
+
+void devices_put(struct devices *d, struct device_change *change, struct registry_record *v, uint32_t n,
+                 void (*done)(void *arg, enum err result), void *arg)
+{
     struct put *p = mem_alloc(sizeof *p);
     *p = (struct put){d, done, arg, OK};
-    change_submit(c, on_put, p);
+    if (!change->candidate) {
+        records_put(d, change, v, n, p);
+        return;
+    }
+    for (uint32_t i = 0; i < n; i++)
+        candidate_add(d, change, &v[i]);
+    offload_expect(d->conf.offload);
+    offload_post(d->conf.offload, put_end, p);
 }
 
 void devices_merge(struct devices *d, const json_t *items)
@@ -264,19 +334,24 @@ void devices_merge(struct devices *d, const json_t *items)
         if (!item_read(item, &m, &lineage))
             continue;
         node_stamp_see(d->conf.node, m.stamp);
+        sent_edit_log(d, item, &m, &c->batch);
         are_rules |= record_merge(d, &m, c) && m.kind != REGISTRY_USER;
     }
     if (are_rules && registry_state(d->conf.registry) != REGISTRY_FILLING)
         rules_follow(d);
     clients_follow(d, user_changes);
+    undo_log_flush(d->conf.undo_log, &c->batch);
     change_submit(c, NULL, NULL);
 }
 
-void devices_load_imported(struct devices *d, struct store *store)
+void devices_load_imported(struct devices *d, struct device_change *change, struct store *store)
 {
     struct change *c = change_new(&d->changes);
-    if (registry_load_imported(d->conf.registry, store, &c->batch) == OK)
+    struct logging logging = {d->conf.undo_log, change, &c->batch};
+    if (registry_load_imported(d->conf.registry, store,
+                               &(struct registry_import){&c->batch, own_edit_log, &logging}) == OK)
         registry_rules_set(d->conf.registry, d->conf.acl_file, d->conf.log);
+    undo_log_flush(d->conf.undo_log, &c->batch);
     change_submit(c, NULL, NULL);
 }
 
@@ -304,6 +379,7 @@ void devices_forget(struct devices *d)
         registry_count(d->conf.registry, REGISTRY_USER));
     struct change *c = change_new(&d->changes);
     registry_forget(d->conf.registry, &c->batch);
+    store_batch_del_prefix(&c->batch, STORE_META, bytes_str(UNDO_LOG_PREFIX));
     change_submit(c, NULL, NULL);
 }
 

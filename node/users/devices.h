@@ -10,6 +10,7 @@
 
 struct acl_file;
 struct conflicts;
+struct device_change;
 struct devices;
 struct event_base;
 struct node;
@@ -26,6 +27,7 @@ struct devices_conf {
     struct log_sink *log;
     struct offload *offload;
     struct event_base *base;
+    struct undo_log *undo_log;
     struct conflicts *conflicts;
 };
 
@@ -47,18 +49,20 @@ bool devices_have_room(const struct devices *d, const struct registry_record *v,
 
 /* Makes n changes, all or none; stamp and node of the records are set here. done is called in the loop when
  * they are stored, in force, and the nodes that can be reached have them, or when they cannot be stored, and
- * then nothing has changed. */
-void devices_put(struct devices *d, struct registry_record *v, uint32_t n,
+ * then nothing has changed. A dry run only adds the records to its candidate, and calls done likewise. */
+void devices_put(struct devices *d, struct device_change *change, struct registry_record *v, uint32_t n,
                  void (*done)(void *arg, enum err result), void *arg);
 
-/* {"kind": "device", "table", "name", "value", "superuser", "gone", "stamp", "node", "history"} */
+/* {"kind": "device", "table", "name", "value", "superuser", "gone", "stamp", "node", "history"}. The item
+ * that announces an edit also has "change", the id of its change, and "replaces", the stamp of the record
+ * before it. */
 json_t *device_item(const struct registry_record *m);
 /* Items of another node; others than those of devices, and damaged ones, are passed over. */
 void devices_merge(struct devices *d, const json_t *items);
 /* Calls fn(arg) when the rules that this node has are in force: mostly at once. */
 void devices_settle(struct devices *d, void (*fn)(void *arg), void *arg);
 /* Reads the records that an import has stored, and brings them into force. */
-void devices_load_imported(struct devices *d, struct store *store);
+void devices_load_imported(struct devices *d, struct device_change *change, struct store *store);
 /* The node begins to fetch all records of its cluster. New clients have to try again, and connected ones keep
  * the ACL as it is now, until devices_catch_up_end() brings the fetched entries into force. */
 void devices_fill_begin(struct devices *d);

@@ -7,8 +7,13 @@
 #include <errno.h>
 #include <sodium.h>
 
-/* The bytes of a stored user besides its name and hash, and the factor for half-empty pages. */
-enum { STORED_OVERHEAD_BYTES = 48, STORED_FACTOR = 2 };
+/* The bytes of a stored user besides its name and hash, the same in the undo log, and the factor for
+ * half-empty pages. */
+enum { STORED_OVERHEAD_BYTES = 48, UNDO_OVERHEAD_BYTES = 32, STORED_FACTOR = 2 };
+
+/* What a dry run has in place of a new hash. No password fits it. */
+#define DRY_RUN_HASH \
+    "$argon2id$v=19$m=8,t=1,p=1$AAAAAAAAAAAAAAAAAAAAAA$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 
 /* One reading of the file. The first leaves out what is slow to hash, so that a bad file is refused soon. */
 struct pass {
@@ -33,8 +38,8 @@ static bool hash_make(struct pass *pass, const struct exported_user *u, char out
 {
     const struct password_cost cost = pass->of->cost;
     if (u->hash || !pass->hashes) {
-        pass->lacks_hash |= !u->hash;
-        snprintf(out, REGISTRY_HASH_MAX, "%s", u->hash ? u->hash : "");
+        pass->lacks_hash |= !u->hash && !pass->of->is_dry_run;
+        snprintf(out, REGISTRY_HASH_MAX, "%s", u->hash ? u->hash : pass->of->is_dry_run ? DRY_RUN_HASH : "");
         return true;
     }
     if (u->digest.digest_n)
@@ -81,6 +86,7 @@ static int sorted_take(void *arg, const struct spooled_user *u)
     /* A user who is there already grows by a lineage. */
     pass->stored_bytes +=
         STORED_FACTOR * (uint64_t)(STORED_OVERHEAD_BYTES + u->name_n + (is_new ? u->hash_n : 0));
+    pass->stored_bytes += (uint64_t)(UNDO_OVERHEAD_BYTES + u->name_n + (is_new ? 0 : u->hash_n));
     return is_stopped(p) ? ECANCELED : pass->lacks_hash ? 0 : user_spool_put(&p->spool, u);
 }
 
@@ -132,7 +138,9 @@ void import_prepare(struct import_prepare *p)
         user_sort_free(pass.sort);
     } while (!error && pass.lacks_hash);
     if (!error)
-        error = is_stopped(p) ? ECANCELED : user_spool_commit(&p->spool, dir);
+        error = is_stopped(p)   ? ECANCELED
+                : p->is_dry_run ? user_spool_rewind(&p->spool)
+                                : user_spool_commit(&p->spool, dir);
     if (!error)
         return;
     user_spool_close(&p->spool, dir);

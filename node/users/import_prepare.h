@@ -14,6 +14,7 @@ struct import_prepare {
     const char *file, *hash; /* as in struct user_list */
     struct bytes text;
     bool keeps_superusers;
+    bool is_dry_run; /* no password is hashed, and the spool is not committed */
     struct password_cost cost;
     uint32_t places;             /* slots that the registry's users take now */
     const int *is_node_stopping; /* atomic */

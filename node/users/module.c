@@ -10,13 +10,15 @@
 #include "node/io/access/acl_file.h"
 #include "node/tables/legacy.h"
 #include "node/users/device_import.h"
+#include "node/users/device_undo.h"
 #include "node/users/devices.h"
 #include "node/users/switch_table.h"
 #include "proto/base/mem.h"
 
 #include <stdlib.h>
 
-extern const struct api_route api_routes_devices[], api_routes_device_rules[], api_routes_switches[];
+extern const struct api_route api_routes_devices[], api_routes_device_rules[], api_routes_switches[],
+    api_routes_device_changes[];
 extern const struct command commands_acl[], commands_devices[];
 extern const struct admin_module switches_module, users_module;
 
@@ -149,6 +151,7 @@ static const struct ctl_listing user_listings[] = {
     {CTL_PAGES("devices", "list", "/authentication/password_based:built_in_database/users",
                "user_id is_superuser"),
      .argument = "like_user_id", .flags = LISTING_ON_REQUEST},
+    {CTL_ARRAY("devices", "changes", "/device_changes", "id at changed"), .flags = LISTING_ON_REQUEST},
     {0},
 };
 
@@ -156,6 +159,7 @@ static void *users_start(struct admin_env *env)
 {
     struct users_state *s = mem_zalloc(sizeof *s);
     list_init(&s->imports);
+    undo_log_init(&s->undo_log, env);
     env->api->devices = s->devices = devices_new(&(struct devices_conf){.registry = env->conf.registry,
                                                                         .node = env->conf.node,
                                                                         .writer = env->conf.writer,
@@ -164,6 +168,7 @@ static void *users_start(struct admin_env *env)
                                                                         .log = env->conf.log,
                                                                         .offload = env->api->offload,
                                                                         .base = env->base,
+                                                                        .undo_log = &s->undo_log,
                                                                         .conflicts = &env->conflicts});
     return s;
 }
@@ -171,6 +176,12 @@ static void *users_start(struct admin_env *env)
 static void users_ready(struct admin_env *env)
 {
     device_import_resume(env->api);
+}
+
+static void users_tick(struct admin_env *env, uint64_t now_ms)
+{
+    (void)now_ms;
+    undo_log_tick(&users_state_of(env)->undo_log);
 }
 
 static void users_stop(struct admin_env *env)
@@ -188,7 +199,7 @@ static void users_module_free(struct admin_env *env)
 }
 
 const struct admin_module users_module = {
-    .routes = {api_routes_devices, api_routes_device_rules, api_routes_switches},
+    .routes = {api_routes_devices, api_routes_device_rules, api_routes_switches, api_routes_device_changes},
     .commands = {commands_devices},
     .help_groups = {[HELP_ACCESS] = "devices"},
     .listings = user_listings,
@@ -196,6 +207,8 @@ const struct admin_module users_module = {
                .on_event = users_on_event,
                .needs_records = users_need_records,
                .settle = users_settle},
+    .tick = users_tick,
+    .serve = device_undo_serve,
     .start = users_start,
     .ready = users_ready,
     .stop = users_stop,

@@ -4,6 +4,7 @@
 #include "node/admin/reload.h"
 #include "node/kit/hlc.h"
 #include "node/tables/legacy.h"
+#include "node/users/module.h"
 #include "proto/base/mem.h"
 #include "storage/walk.h"
 
@@ -96,10 +97,25 @@ void switch_restore(struct store_batch *batch, enum device_switch s, uint64_t st
     record_store(batch, s, (struct switch_record){.on = stamp});
 }
 
-void switch_table_load_imported(struct switch_table *t)
+static void turn_log(const struct switch_table *t, struct change *c, const char *id, uint64_t stamp,
+                     const struct device_edit *e)
 {
-    for (enum device_switch s = 0; s < SWITCHES; s++)
+    struct undo_log *log = &users_state_of(t->env)->undo_log;
+    undo_log_add(log, &c->batch, id, stamp, e);
+    undo_log_flush(log, &c->batch);
+}
+
+void switch_table_load_imported(struct switch_table *t, struct device_change *change)
+{
+    struct change *c = change_new(&t->changes);
+    for (enum device_switch s = 0; s < SWITCHES; s++) {
+        const bool was_on = record_is_on(t->records[s]);
         record_load(t, s);
+        const struct device_edit e = device_edit_of_switch(s, was_on, record_is_on(t->records[s]));
+        if (device_change_note(change, &e))
+            turn_log(t, c, change->id, node_stamp(t->env->conf.node, own_now_ms()), &e);
+    }
+    change_submit(c, NULL, NULL);
     switch_table_apply(t);
 }
 
@@ -144,6 +160,11 @@ bool switch_is_on(const struct admin_env *env, enum device_switch s)
     return record_is_on(env->switches->records[s]);
 }
 
+uint64_t switch_version(const struct admin_env *env, enum device_switch s)
+{
+    return env->switches->records[s].on << 1 | switch_is_on(env, s);
+}
+
 void switch_table_apply(struct switch_table *t)
 {
     const struct admin_conf *conf = &t->env->conf;
@@ -170,19 +191,45 @@ static void on_revert(void *ctx, const json_t *now, const json_t *before)
     switch_table_apply(t);
 }
 
-void switch_turn(struct switch_table *t, enum device_switch s, bool is_on,
+void switch_turn(struct switch_table *t, struct device_change *change, enum device_switch s, bool is_on,
                  void (*done)(void *arg, enum err result), void *arg)
 {
     struct change *c = change_new(&t->changes);
     const struct switch_record before = t->records[s];
+    const struct device_edit e = device_edit_of_switch(s, record_is_on(before), is_on);
+    const bool is_edit = device_change_note(change, &e);
+    if (change->candidate) {
+        json_put(json_object_get(change->candidate, "switches"), switch_name(s), json_boolean(is_on));
+        change_submit(c, done, arg);
+        return;
+    }
+    const uint64_t stamp = node_stamp(t->env->conf.node, own_now_ms());
     if (is_on)
-        t->records[s].on = node_stamp(t->env->conf.node, own_now_ms());
+        t->records[s].on = stamp;
     else
         t->records[s].off = before.on;
-    change_add(c, item_of(s, t->records[s]), item_of(s, before));
+    json_t *item = item_of(s, t->records[s]);
+    if (is_edit) {
+        json_put(item, "change", json_of_str(change->id));
+        json_put(item, "edit", json_of_u64(stamp));
+        turn_log(t, c, change->id, stamp, &e);
+    }
+    change_add(c, item, item_of(s, before));
     record_store(&c->batch, s, t->records[s]);
     switch_table_apply(t);
     change_submit(c, done, arg);
+}
+
+static void sent_turn_log(struct switch_table *t, const json_t *item, enum device_switch s, bool is_on)
+{
+    const uint64_t stamp = (uint64_t)json_int(item, "edit", 0);
+    if (!device_change_id_is_valid(json_str(item, "change")) || stamp >= HLC_STAMP_MAX)
+        return;
+    const struct device_edit e = device_edit_of_switch(s, !is_on, is_on);
+    struct change *c = change_new(&t->changes);
+    node_stamp_see(t->env->conf.node, stamp);
+    turn_log(t, c, json_str(item, "change"), stamp, &e);
+    change_submit(c, NULL, NULL);
 }
 
 static void records_merge(struct switch_table *t, const json_t *items)
@@ -190,8 +237,10 @@ static void records_merge(struct switch_table *t, const json_t *items)
     for (size_t i = 0; i < json_array_size(items); i++) {
         struct switch_record r;
         const enum device_switch s = item_read(json_array_get(items, i), &r);
-        if (s != SWITCHES && record_is_valid(r))
-            record_merge(t, s, r);
+        if (s == SWITCHES || !record_is_valid(r))
+            continue;
+        record_merge(t, s, r);
+        sent_turn_log(t, json_array_get(items, i), s, record_is_on(r));
     }
 }
 

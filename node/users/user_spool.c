@@ -175,10 +175,15 @@ int user_spool_put(struct user_spool *s, const struct spooled_user *u)
     return fwrite(encoded, user_encode(encoded, u), 1, s->file) == 1 ? 0 : last_error();
 }
 
+int user_spool_rewind(struct user_spool *s)
+{
+    return fflush(s->file) == 0 && fseek(s->file, FILE_HEAD_N, SEEK_SET) == 0 ? 0 : last_error();
+}
+
 int user_spool_commit(struct user_spool *s, const char *dir)
 {
     char from[PATH_MAX], to[PATH_MAX];
-    if (fflush(s->file) != 0 || fsync(fileno(s->file)) != 0 || fseek(s->file, FILE_HEAD_N, SEEK_SET) != 0 ||
+    if (user_spool_rewind(s) != 0 || fsync(fileno(s->file)) != 0 ||
         rename(path_of(from, dir, ".new"), path_of(to, dir, "")) != 0)
         return last_error();
     if (file_folder_sync(to))

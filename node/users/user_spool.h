@@ -49,6 +49,8 @@ struct user_spool {
 /* Begins a file for s->stamp and s->users, which stays invisible until user_spool_commit(). */
 int user_spool_create(struct user_spool *s, const char *dir);
 int user_spool_put(struct user_spool *s, const struct spooled_user *u);
+/* Ends the writing without a commit, and goes to the first user. */
+int user_spool_rewind(struct user_spool *s);
 /* Returns when the file is on the disk under its name. */
 int user_spool_commit(struct user_spool *s, const char *dir);
 /* Opens the committed file. ENOENT: there is none. */

@@ -6,6 +6,7 @@ import { confirmWith } from "./watch.js";
 
 const USERS = "authentication/password_based:built_in_database/users";
 const RULES = "authorization/sources/built_in_database/rules";
+const STALE = "This has changed since you read it.";
 const DENIED = 0x87;
 const entry = (permission, topic) => ({ permission, action: "all", topic });
 
@@ -39,8 +40,13 @@ const withAcl = (browser, run) => task(browser, env.PLAIN_URL, async (tools) => 
   await run({ ...tools, call, allowed });
 }, ["status of 404", "status of 409"]);
 
-async function save(page, button) {
+// cost: a part of the question that the page asks first, because a client of the test gains or loses a topic.
+async function save(page, button, cost) {
   await page.getByTestId(button).click();
+  if (cost) {
+    await page.getByTestId("cost").getByText(cost).first().waitFor();
+    await confirmWith(page, "Save anyway");
+  }
   await page.getByTestId(button).waitFor({ state: "detached" });
 }
 
@@ -70,7 +76,7 @@ async function staleFormIsRefused({ page, call, allowed }) {
   await page.getByRole("dialog").getByLabel("Close").click();
   await page.getByTestId("rules-change").click();
   await page.getByLabel("Topic filter").first().fill("sensors/1");
-  await save(page, "rules-save");
+  await save(page, "rules-save", "sensors/vault");
   same(await allowed("backend", "sensors/1", "sensors/vault"), "sensors/vault");
 }
 
@@ -81,7 +87,7 @@ async function addKeepsSection({ page, call }) {
   await page.locator("#section-max_attempts").fill("5");
   await call("PUT", "cluster_settings/shared_groups.post", { value: { max_attempts: 7 } });
   await page.getByTestId("section-save").click();
-  await page.getByText("Somebody has set this up in the meantime.").or(page.locator(".el-message--success")).waitFor();
+  await page.getByText(STALE).or(page.locator(".el-message--success")).waitFor();
   same(String((await call("GET", "configs/sections")).find((s) => s.key === "shared_groups.post").value.max_attempts), "7");
 }
 
@@ -121,7 +127,7 @@ async function restrictedInOpenAcl({ page, call, allowed, pictures }) {
   same(await page.getByLabel("Topic filter").first().inputValue(), "pump/#");
   await pictures("user-change");
   await page.getByLabel("Topic filter").first().fill("pump/1/#");
-  await save(page, "device-save");
+  await save(page, "device-save", "pump/#");
   same(await allowed("pump", "pump/1/t", "pump/2/t", "boss/pay"), "pump/1/t");
 }
 
@@ -140,13 +146,34 @@ async function staleFormMakesNoSuperuser({ page, call }) {
   await page.locator("tr[data-row='gateway']").getByTestId("device-change").click();
   await page.locator("#device-password").fill("another");
   await call("PUT", `${USERS}/gateway`, { is_superuser: false });
-  await save(page, "device-save");
+  await page.getByTestId("device-save").click();
+  await page.getByText(STALE).waitFor();
   same((await call("GET", `${USERS}/gateway`)).is_superuser, false, "superuser");
+}
+
+async function deletionIsUndone({ page, call, allowed, pictures }) {
+  await call("PUT", `${RULES}/users/backend`, { rules: [entry("allow", "sensors/#")] });
+  same(await allowed("backend", "sensors/1"), "sensors/1");
+  await page.goto(`${env.PLAIN_URL}#/devices/rules`);
+  await page.getByRole("button", { name: "Delete" }).click();
+  await page.getByTestId("cost").getByText("sensors/#").first().waitFor();
+  await pictures("acl-cost");
+  await confirmWith(page, "Delete");
+  await page.getByTestId("rules-change").waitFor({ state: "detached" });
+  same(await allowed("backend", "sensors/1"), "");
+  await page.getByTestId("devices-changes").click();
+  await page.getByTestId("change-undo").first().click();
+  await page.getByTestId("undo-values").getByText("ACL of the user backend: none → allow all sensors/#").waitFor();
+  await pictures("acl-undo");
+  await confirmWith(page, "Undo");
+  await page.getByText("The change is undone.").waitFor();
+  same(await allowed("backend", "sensors/1"), "sensors/1");
 }
 
 export const deviceRights = ({ browser }) => [
   ["rights_add_acl_appends", withAcl(browser, addAppends)],
   ["rights_a_stale_acl_form_is_refused", withAcl(browser, staleFormIsRefused)],
+  ["rights_a_deletion_shows_its_cost_and_is_undone", withAcl(browser, deletionIsUndone)],
   ["rights_add_replaces_no_section", withAcl(browser, addKeepsSection)],
   ["rights_a_deny_below_its_allow_is_moved_up", withAcl(browser, denyBelowAllow)],
   ["rights_a_device_is_restricted_and_narrowed", withAcl(browser, restrictedInOpenAcl)],

@@ -422,7 +422,7 @@ export function operate({ browser, url }) {
     })],
     ["operate_passwords_and_one_topic_by_mouse", task(browser, env.PLAIN_URL, async ({ page, connect, pictures }) => {
       const port = Number(env.PLAIN_PORT), login = { port, username: "press", password: "secret" };
-      const turnOn = (name) => page.getByRole("dialog").filter({ hasText: `“${name}” is on. Turn it on now? Connected clients affected: 1 (anonymous).` })
+      const turnOn = (name) => page.getByRole("dialog").filter({ hasText: `“${name}” is on. Turn it on now?` }).filter({ has: page.getByTestId("cost") })
         .getByRole("button", { name: "Turn on" }).click();
       await connect("anonymous", { port });
       await page.getByTestId("nav-devices").click();

@@ -47,6 +47,7 @@ ROUTES = (
     ("devices del", "x", "DELETE /authentication/{id}/users/{user_id}"),
     ("devices passwd", "x HASH", "PUT /authentication/{id}/users/{user_id}"),
     ("devices switch", "authorization off", "PUT /device_switches/{name}"),
+    ("devices undo", "x", "POST /device_changes/{id}/undo"),
     ("history create", "h t", "POST /histories"),
     ("history delete", "x", "DELETE /histories/{name}"),
     ("history set", "x --qos 1", "PUT /histories/{name}"),

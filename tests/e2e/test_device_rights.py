@@ -26,15 +26,18 @@ class Rights(DevicesCase):
         self.needs_covey()
         api = self.admin(self.with_http(ON))
         for path in (f"{RULES}/users/pump", f"{RULES}/clients/pump", f"{RULES}/all"):
-            self.assertEqual(api.put(path, {"rules": [ALLOW], "previous_rules": []}).status, 204)
+            self.assertEqual(api.call("PUT", path, {"rules": [ALLOW]}, version="0").status, 204)
+            first = api.get(path, with_version=True).data["version"]
             self.assertEqual(api.put(path, {"rules": [DENY, ALLOW]}).status, 204)
-            for stale in ([], [ALLOW], [ALLOW, DENY]):
-                refusal = api.put(path, {"rules": [ALLOW], "previous_rules": stale})
-                self.assertEqual((refusal.status, refusal.data["code"]), (409, "CONFLICT"))
-            self.assertEqual(api.put(path, {"rules": [DENY], "previous_rules": [DENY, ALLOW]}).status, 204)
-            self.assertEqual(api.get(path).data["rules"], [DENY])
+            for stale in ("0", first):
+                for refusal in (api.call("PUT", path, {"rules": [ALLOW]}, version=stale), api.delete(path, version=stale)):
+                    self.assertEqual((refusal.status, refusal.data["code"]), (409, "CONFLICT"))
+            second = api.get(path, with_version=True).data["version"]
+            self.assertEqual(api.call("PUT", path, {"rules": [DENY]}, version=second).status, 204)
+            last = api.get(path, with_version=True).data
+            self.assertEqual(last["rules"], [DENY])
             self.assertEqual(api.delete(path).status, 204)
-            self.assertEqual(api.put(path, {"rules": [ALLOW], "previous_rules": [DENY]}).status, 409)
+            self.assertEqual(api.call("PUT", path, {"rules": [ALLOW]}, version=last["version"]).status, 409)
 
     def test_the_list_of_users_says_what_the_acl_in_force_allows(self) -> None:
         def acl() -> dict[str, Any]:

@@ -17,6 +17,8 @@ struct api_wording {
 struct api_request_conf {
     enum api_method method;
     const char *path; /* as in the route's row: "/banned/{as}/{who}" */
+    const struct api_route
+        *route; /* in place of method and path: an API_HERE route that only commands have */
     const char *params[API_PARAMS_MAX];
     json_t *query, *body; /* the request takes them; may be NULL */
     /* Runs only this node's part of the route, whatever its scope. A command with COMMAND_LISTS,

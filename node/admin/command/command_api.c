@@ -158,11 +158,12 @@ static void result_print(const struct api_request *r, const json_t *missing)
 
 void api_request_run(struct call *c, const struct api_request_conf *conf)
 {
-    struct api_params params;
+    struct api_params params = {0};
     struct text why = {0};
     unsigned allowed;
-    const struct api_route *route = api_route_find(conf->method, conf->path, &params, &allowed);
-    if (!route || strcmp(route->path, conf->path) != 0) {
+    const struct api_route *route =
+        conf->route ? conf->route : api_route_find(conf->method, conf->path, &params, &allowed);
+    if (!conf->route && (!route || strcmp(route->path, conf->path) != 0)) {
         call_failf(c, "There is no route %s %s.", api_method_name(conf->method), conf->path);
         api_params_fini(&params);
         json_decref(conf->query);

@@ -231,6 +231,23 @@ static json_t *answer_schema(json_t *schemas, const struct api_route *r)
     return o;
 }
 
+/* A flag of the query that has a shape, such as dry_run, makes the call answer 200 with that shape. */
+static void flag_answers_put(json_t *schemas, json_t *responses, const struct api_route *r)
+{
+    for (const struct api_field *f = r->query; f && f->name; f++) {
+        if (f->type != API_BOOL || !f->of || f->of == r->shape)
+            continue;
+        json_t *schema = reference(schemas, f->of), *usual = json_object_get(responses, "200");
+        if (usual)
+            json_put(usual, "content",
+                     json_content(json_pack("{s[oo]}", "oneOf", answer_schema(schemas, r), schema)));
+        else
+            json_put(responses, "200",
+                     json_pack("{so so}", "description", json_sprintf("With %s", f->name), "content",
+                               json_content(schema)));
+    }
+}
+
 static json_t *responses(json_t *schemas, const struct api_route *r)
 {
     json_t *all = json_object(), *o = json_object();
@@ -247,6 +264,7 @@ static json_t *responses(json_t *schemas, const struct api_route *r)
     json_put(all, r->is_201 ? "201" : r->is_202 ? "202" : schema ? "200" : "204", o);
     if (r->also_202)
         json_put(all, "202", json_incref(o));
+    flag_answers_put(schemas, all, r);
     return all;
 }
 

@@ -10,6 +10,7 @@
 #include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
+#include "node/admin/replica/version.h"
 
 #include <stdlib.h>
 
@@ -24,12 +25,13 @@ static json_t *key_row(const struct api_call *c, const struct admin_setting *m)
     json_t *choices = json_array();
     for (const char *const *word = m->choices; word && *word; word++)
         json_push(choices, json_of_str(*word));
-    return json_pack("{ss so so ss ss ss ss ss* so sb ss* ss* sb}", "key", m->key, "value",
+    return json_pack("{ss so so ss ss ss ss ss* so sb ss* ss* sb so}", "key", m->key, "value",
                      json_of_str(m->value), "from", json_of_str(m->from), "default", m->def, "help", m->help,
                      "allowed", m->allowed, "type", m->type, "keyword", m->keyword, "choices", choices,
                      "secret", m->is_secret, "read_only", m->read_only, "stored",
                      setting_is_set(state) ? setting_shown(state) : json_str(state, "default"), "can_undo",
-                     json_is_object(json_object_get(record, "before")));
+                     json_is_object(json_object_get(record, "before")), "version",
+                     api_version_json(setting_version(c->api->settings, m->key)));
 }
 
 static void keys_describe(struct api_call *c)
@@ -47,7 +49,9 @@ static void stored_sections_list(struct api_call *c)
     json_object_foreach (states, key, state) {
         json_t *section = setting_section_masked(state);
         if (section)
-            json_push(rows, json_pack("{ss so sb}", "key", key, "value", section, "can_undo",
+            json_push(rows, json_pack("{ss so so sb}", "key", key, "version",
+                                      api_version_json(setting_version(c->api->settings, key)), "value",
+                                      section, "can_undo",
                                       json_is_object(
                                           json_object_get(setting_record(c->api->settings, key), "before"))));
     }
@@ -172,10 +176,11 @@ const struct api_shape setting_outcome_shape = {"cluster_setting_result", outcom
                                                 API_ANY};
 #define DRY_RUN_FIELD \
     API_MAY("dry_run", BOOL, "true: check the change and count its cost, but change nothing")
-static const struct api_field dry_run_query[] = {DRY_RUN_FIELD, {0}};
+static const struct api_field dry_run_query[] = {DRY_RUN_FIELD, API_VERSION_FIELD, {0}};
 static const struct api_field set_query[] = {
     API_MAY("strict", BOOL, "true: a login method or user source that fails its trial is not saved"),
     DRY_RUN_FIELD,
+    API_VERSION_FIELD,
     {0}};
 API_SHAPE(value_body, "cluster_setting_value",
           API_HAS("value", ANY,
@@ -185,6 +190,7 @@ API_SHAPE(value_body, "cluster_setting_value",
 API_SHAPE(section_shape, "config_section",
           API_HAS("key", STRING, "As listeners.ssl.devices or bridges.office"),
           API_HAS("value", OBJECT, "Its keys, with ****** in place of each secret"),
+          API_HAS("version", STRING, "What a change can name"),
           API_HAS("can_undo", BOOL, "Whether its last change can be undone"));
 API_SHAPE(key_shape, "config_key", API_HAS("key", STRING, "As mqtt.max_packet_size"),
           API_HAS("value", STRING, "The value in force on this node"),
@@ -198,6 +204,7 @@ API_SHAPE(key_shape, "config_key", API_HAS("key", STRING, "As mqtt.max_packet_si
           API_HAS("secret", BOOL, "Whether the value is hidden"),
           API_MAY("read_only", STRING, "Why the key cannot be a cluster setting"),
           API_MAY("stored", STRING, "The cluster setting, if there is one"),
+          API_HAS("version", STRING, "What a change can name"),
           API_HAS("can_undo", BOOL, "Whether its last change can be undone"));
 
 #define SETTING_CHANGE_FIELDS \
@@ -222,21 +229,21 @@ const struct api_route api_routes_settings[] = {
      .body_form = API_ONE,
      .summary = "Set a key, a listener, a bridge, a shared group or a login method for all nodes; every node "
                 "reloads",
-     .refusals = "400 UPDATE_FAILED, 400 TRIAL_FAILED, 503 SERVICE_UNAVAILABLE"},
+     .refusals = "400 UPDATE_FAILED, 400 TRIAL_FAILED, 409 CONFLICT, 503 SERVICE_UNAVAILABLE"},
     {.method = API_DELETE,
      .path = "/cluster_settings/{key}",
      SETTING_CHANGE_FIELDS,
      .run = value_unset,
      .query = dry_run_query,
      .summary = "Remove a cluster setting",
-     .refusals = "400 UPDATE_FAILED, 404 NOT_FOUND, 503 SERVICE_UNAVAILABLE"},
+     .refusals = "400 UPDATE_FAILED, 404 NOT_FOUND, 409 CONFLICT, 503 SERVICE_UNAVAILABLE"},
     {.method = API_POST,
      .path = "/cluster_settings/{key}/undo",
      SETTING_CHANGE_FIELDS,
      .run = value_undo,
      .query = dry_run_query,
      .summary = "Undo the last change of a cluster setting",
-     .refusals = "400 UPDATE_FAILED, 404 NOT_FOUND, 503 SERVICE_UNAVAILABLE"},
+     .refusals = "400 UPDATE_FAILED, 404 NOT_FOUND, 409 CONFLICT, 503 SERVICE_UNAVAILABLE"},
     {.method = API_GET,
      .path = "/configs/keys",
      .role = API_VIEWER,

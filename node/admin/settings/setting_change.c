@@ -10,6 +10,7 @@
 #include "node/admin/settings/setting_table.h"
 #include "node/admin/settings/setting_try.h"
 #include "node/admin/timeline/change_list.h"
+#include "node/admin/replica/version.h"
 #include "proto/base/mem.h"
 #include "proto/base/textfile.h"
 
@@ -105,6 +106,11 @@ static void on_setting_stored(void *arg, enum err result)
     fan_run(s->check, on_statuses, s);
 }
 
+uint64_t setting_version(const struct setting_table *t, const char *key)
+{
+    return setting_is_set(setting_state(t, key)) ? (uint64_t)json_int(setting_record(t, key), "stamp", 0) : 0;
+}
+
 static bool is_dry_run(const struct api_call *c)
 {
     return json_bool(c->query, "dry_run", false);
@@ -145,6 +151,8 @@ static void changes_note(struct api_call *c, const struct setting_change *s)
 static bool setting_change_store(struct api_call *c)
 {
     struct setting_change *s = c->state;
+    if (!api_version_check(c, setting_version(c->api->settings, s->key)))
+        return false;
     const json_t *unusable = s->is_set ? setting_cost_unusable_address(&s->cost, s->key) : NULL;
     if (s->plan.needs_reports && !c->api->is_stopping) {
         change_plan_fini(&s->plan);

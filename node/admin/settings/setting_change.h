@@ -23,4 +23,8 @@ void setting_outcome_put(struct call *c, const json_t *answer);
 /* Prints the answer of a dry run, for a command whose first argument names the setting. */
 void setting_dry_run_put(struct call *c, const struct api_call *result);
 
+/* Returns the version of a key or a section (node/admin/replica/version.h). */
+struct setting_table;
+uint64_t setting_version(const struct setting_table *t, const char *key);
+
 #endif

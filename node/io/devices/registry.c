@@ -431,7 +431,8 @@ void registry_rules_set(const struct registry *r, struct acl_file *f, struct log
 /* ---- life ----------------------------------------------------------------------------------------- */
 
 /* `imported` NULL: the start of the node. */
-static void record_load(struct registry *r, const struct store_walk *w, struct store_batch *imported)
+static void record_load(struct registry *r, const struct store_walk *w,
+                        const struct registry_import *imported)
 {
     struct registry_record m;
     struct merge_lineage lineage;
@@ -444,12 +445,13 @@ static void record_load(struct registry *r, const struct store_walk *w, struct s
         return;
     if (imported) {
         registry_lineage_make(&m, known, &lineage);
-        registry_lineage_store(imported, &m);
+        registry_lineage_store(imported->batch, &m);
+        imported->on_record(imported->ctx, known, &m);
     }
     put(r, &m);
 }
 
-enum err registry_load_imported(struct registry *r, struct store *store, struct store_batch *batch)
+enum err registry_load_imported(struct registry *r, struct store *store, const struct registry_import *import)
 {
     struct store_walk w = {.table = STORE_META, .prefix = registry_prefix()};
     enum err e = store_look_begin(&w.reader, store);
@@ -457,7 +459,7 @@ enum err registry_load_imported(struct registry *r, struct store *store, struct 
         return e;
     pthread_rwlock_wrlock(&r->lock);
     while (store_walk_next(&w))
-        record_load(r, &w, batch);
+        record_load(r, &w, import);
     pthread_rwlock_unlock(&r->lock);
     store_look_end(w.reader);
     return w.result == ERR_NOTFOUND || w.result == ERR_CORRUPT ? OK : w.result;

@@ -50,8 +50,15 @@ struct registry *registry_new(struct log_sink *log);
 void registry_free(struct registry *r); /* NULL is fine */
 /* Reads what was stored. ERR_IO, ERR_CORRUPT: the store cannot be read; damaged records are logged. */
 MUST_USE enum err registry_load(struct registry *r, struct store *store);
-/* Reads what registry_restore() has stored, as changes of this node; their lineages go into the batch. */
-MUST_USE enum err registry_load_imported(struct registry *r, struct store *store, struct store_batch *batch);
+struct registry_import {
+    struct store_batch *batch; /* gets the lineages */
+    /* Called under the lock for each imported record; `before` may be NULL. */
+    void (*on_record)(void *ctx, const struct registry_record *before, const struct registry_record *after);
+    void *ctx;
+};
+/* Reads what registry_restore() has stored, as changes of this node. */
+MUST_USE enum err registry_load_imported(struct registry *r, struct store *store,
+                                         const struct registry_import *import);
 
 /* registry_load(), and brings the rules into force: before clients come. */
 struct acl_file;

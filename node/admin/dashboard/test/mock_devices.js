@@ -20,14 +20,18 @@ function withAcl({ isAsked, rules }, user) {
   return user.is_superuser ? user : { ...user, acl: { topics: !isAsked ? "no_acl" : entries.length ? "allowed" : "none", entries, has_more: false } };
 }
 
+const NO_COST = { dry_run: true, cost: [], not_counted: [], not_in_force: [], changed: 0, changes: [] };
+const withDryRun = ([method, path, run]) => [method, path, (s, p, q, ...rest) => (q.dry_run ? [200, NO_COST] : run(s, p, q, ...rest))];
+
 export const deviceRoutes = ({ at, one, found, page }) => [
+  ["GET", at("/device_changes"), () => [200, []]],
   ["GET", at("/device_switches"), (s) => [200, ["authentication", "authorization"].map((name) => ({ name, node: "covey@10.0.0.1", enable: s.devices.isAsked, in_force: s.devices.isAsked }))]],
   ["GET", at("/user_sources"), () => [200, [{ node: "covey@10.0.0.1", name: "fleet", type: "pgsql", server: "db:5432", status: "ok" }]]],
   ["POST", at("/user_sources/test"), (_s, _p, _q, { username, password }) => [200, {
     verdict: password === undefined ? "found" : "wrong_password", hash: "bcrypt", acl: ['allow all publish "<b>/#"'],
     steps: [{ source: "fleet", purpose: "user", query: ["SELECT password FROM users WHERE name = $1", username], duration_ms: 2, rows: 1 }],
   }]],
-  ["GET", at(USERS), (s, _p, q) => page([...s.devices.users.values()].filter((u) => !q.like_user_id || u.user_id.includes(q.like_user_id)).map((u) => withAcl(s.devices, u)), q)],
+  ["GET", at(USERS), (s, _p, q) => page([...s.devices.users.values()].filter((u) => u.user_id.includes(q.like_user_id ?? "") && u.user_id === (q.user_id ?? u.user_id)).map((u) => withAcl(s.devices, u)), q)],
   ["POST", at(USERS), (s, _p, _q, { user_id, is_superuser }) => {
     if (s.devices.users.has(user_id)) return [409, { code: "ALREADY_EXISTS", message: "user_id: there is a user of this name" }];
     s.devices.users.set(user_id, { user_id, is_superuser });
@@ -44,4 +48,4 @@ export const deviceRoutes = ({ at, one, found, page }) => [
     (s.devices.rules[of].has(name) ? [200, { [nameOf[of]]: name, rules: s.devices.rules[of].get(name) }] : [404, { code: "NOT_FOUND", message: "There is no ACL of this name." }])],
   ["PUT", at(`${RULES}/(users|clients)/${one}`), (s, [of, name], _q, { rules }) => [204, void s.devices.rules[of].set(name, rules)]],
   ["DELETE", at(`${RULES}/(users|clients)/${one}`), (s, [of, name]) => (s.devices.rules[of].delete(name) ? [204] : found(null))],
-];
+].map(withDryRun);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The calls, by name. Lists come as pages; an answer that is a bare array is one too.
-import { ApiError, http } from "./http";
+import { ApiError, NO_VERSION, http } from "./http";
 import type {
-  Alarm, ApiKey, Ban, Client, Cluster, Delayed, DeviceRule, DeviceRules, DeviceRulesOf, DeviceSwitch, DeviceUser, Listener, Login, Monitor, Node, Page, Query, Retained, Sample, Setting, SharedGroup,
+  Alarm, ApiKey, Ban, Client, Cluster, Delayed, DeviceChange, DeviceOutcome, DeviceRule, DeviceRules, DeviceRulesOf, DeviceSwitch, DeviceUser, Listener, Login, Monitor, Node, Page, Query, Retained, Sample, Setting, SharedGroup,
   SourceTrial, UserSource,
   SlowSettings, SlowSubscription, SubscribeOptions, Subscription, Topic, TopicMetric, Trace, TracePiece, User, Why, Plugin,
   GroupMember, QueuedMessage, RefusedClient, TimelineEvent, TopicBranch, TopicMessages, LimitUsage,
@@ -152,34 +152,35 @@ export const api = {
   dashboardLoginsEnd: (name: string) => http.delete<{ ended: number }>(`dashboard_logins/${part(name)}`),
 
   deviceSwitches: () => listOf<DeviceSwitch>("device_switches"),
-  deviceSwitchSet: (name: string, enable: boolean) => http.put<void>(`device_switches/${name}`, { enable }),
+  deviceSwitchSet: (name: string, enable: boolean, query: Query) => http.put<void>(`device_switches/${name}`, { enable }, query),
   userSources: (): Promise<UserSource[]> => listOf<UserSource>("user_sources"),
   userSourceTest: (login: Record<string, string>): Promise<SourceTrial> => http.post<SourceTrial>("user_sources/test", login),
   userSourcesRefresh: (): Promise<unknown> => http.post<unknown>("user_sources/refresh", {}),
-  deviceUsers: (query: Query) => pageOf<DeviceUser>(DEVICE_USERS, { ...query, with_acl: true }),
-  deviceUserAdd: (user: DeviceUser & { password: string }) => http.post<DeviceUser>(DEVICE_USERS, user),
-  deviceUserChange: (name: string, user: { is_superuser?: boolean; password?: string }) => http.put<DeviceUser>(`${DEVICE_USERS}/${part(name)}`, user),
-  deviceUsersImport: (file: File, hash: string) => {
+  deviceUsers: (query: Query) => pageOf<DeviceUser>(DEVICE_USERS, { ...query, with_acl: true, with_version: true }),
+  deviceUserAdd: (user: DeviceUser & { password: string }, query: Query) => http.post<DeviceUser>(DEVICE_USERS, user, query),
+  deviceUserChange: (name: string, user: { is_superuser?: boolean; password?: string }, query: Query) => http.put<DeviceUser>(`${DEVICE_USERS}/${part(name)}`, user, query),
+  deviceUsersImport: (file: File, query: Query) => {
     const form = new FormData();
     form.append("filename", file);
-    return http.post<{ success: number }>(DEVICE_USERS.replace(/users$/, "import_users") + (hash ? `?hash=${part(hash)}` : ""), form);
+    return http.post<{ success: number }>(DEVICE_USERS.replace(/users$/, "import_users"), form, query);
   },
-  deviceUserDelete: (name: string) => http.delete<void>(`${DEVICE_USERS}/${part(name)}`),
+  deviceUserDelete: (name: string, query: Query) => http.delete<void>(`${DEVICE_USERS}/${part(name)}`, query),
+  deviceChanges: () => listOf<DeviceChange>("device_changes"),
+  deviceChangeUndo: (id: string, query: Query) => http.post<DeviceOutcome>(`device_changes/${id}/undo`, undefined, query),
 
   deviceRules: async (of: DeviceRulesOf, query: Query): Promise<Page<DeviceRules>> => {
     if (of === "all") {
-      const { rules } = await http.get<{ rules: DeviceRule[] }>(`${DEVICE_RULES}/all`);
-      return { data: rules.length ? [{ name: "", rules }] : [], meta: { page: 1, limit: 1, count: rules.length ? 1 : 0, hasnext: false } };
+      const { rules, version } = await http.get<DeviceRules>(`${DEVICE_RULES}/all`, { with_version: true });
+      return { data: rules.length ? [{ name: "", rules, version }] : [], meta: { page: 1, limit: 1, count: rules.length ? 1 : 0, hasnext: false } };
     }
     const name = of === "users" ? "username" : "clientid";
-    const page = await pageOf<Record<string, string> & { rules: DeviceRule[] }>(`${DEVICE_RULES}/${of}`, { ...query, of: undefined, sort: query.sort && name });
-    return { ...page, data: page.data.map((row) => ({ name: row[name] ?? "", rules: row.rules })) };
+    const page = await pageOf<Record<string, string> & { rules: DeviceRule[] }>(`${DEVICE_RULES}/${of}`, { ...query, of: undefined, sort: query.sort && name, with_version: true });
+    return { ...page, data: page.data.map((row) => ({ name: row[name] ?? "", rules: row.rules, version: row.version })) };
   },
-  deviceRulesGet: (of: DeviceRulesOf, name: string): Promise<DeviceRule[]> =>
-    http.get<DeviceRules>(rulesPath(of, name)).then(({ rules }) => rules, (e: unknown) => (e instanceof ApiError && e.code === "NOT_FOUND" ? [] : Promise.reject(e))),
-  // The node refuses the change unless it still has previous_rules.
-  deviceRulesSet: (of: DeviceRulesOf, name: string, rules: DeviceRule[], previous_rules: DeviceRule[]) => http.put<void>(rulesPath(of, name), { rules, previous_rules }),
-  deviceRulesDelete: (of: DeviceRulesOf, name: string) => http.delete<void>(rulesPath(of, name)),
+  deviceRulesGet: (of: DeviceRulesOf, name: string): Promise<DeviceRules> => http.get<DeviceRules>(rulesPath(of, name), { with_version: true })
+    .then((found) => ({ ...found, name }), (e: unknown) => (e instanceof ApiError && e.code === "NOT_FOUND" ? { name, rules: [], version: NO_VERSION } : Promise.reject(e))),
+  deviceRulesSet: (of: DeviceRulesOf, name: string, rules: DeviceRule[], query: Query) => http.put<void>(rulesPath(of, name), { rules }, query),
+  deviceRulesDelete: (of: DeviceRulesOf, name: string, query: Query) => http.delete<void>(rulesPath(of, name), query),
 
   keys: () => listOf<ApiKey>("api_key"),
   keyAdd: (key: Pick<ApiKey, "name" | "desc" | "enable" | "expired_at" | "role">) => http.post<ApiKey>("api_key", key),

@@ -9,6 +9,8 @@ import type { Query } from "./types";
 const TIMEOUT_MS = 15000;
 const TIMEOUT_MS_OF_CHANGES = 60000; // passwords wait their turn, and servers are asked
 
+export const NO_VERSION = "0"; // the version of a user, an ACL or a setting that does not exist
+
 // status 0: no answer came. code: what the API says, such as CLIENTID_NOT_FOUND. retryS: after how many seconds to try again; 0: it does not say.
 export class ApiError extends Error {
   // missing: nodes that did not answer and may know more.

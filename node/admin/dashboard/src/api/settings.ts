@@ -5,8 +5,8 @@ import type { SettingStatus } from "./types";
 import type { Section } from "./types_admin";
 
 export type SettingValue = string | Section["value"];
-// isNew: the value is a section, and must not replace a stored one.
-export type Change = { verb: "set"; value: SettingValue; isNew?: boolean } | { verb: "unset" | "undo" };
+// version: as the form has read it. The node refuses the change if it has another one.
+export type Change = ({ verb: "set"; value: SettingValue } | { verb: "unset" | "undo" }) & { version?: string };
 
 export interface Cost {
   kind: string;
@@ -30,9 +30,9 @@ export interface Preview extends Outcome {
 }
 
 function send<T>(key: string, change: Change, dry_run?: true): Promise<T> {
-  const path = `cluster_settings/${encodeURIComponent(key)}`;
-  if (change.verb === "set") return http.put<T>(path, { value: change.value }, { dry_run });
-  return change.verb === "unset" ? http.delete<T>(path, { dry_run }) : http.post<T>(`${path}/undo`, undefined, { dry_run });
+  const path = `cluster_settings/${encodeURIComponent(key)}`, query = { dry_run, version: change.version };
+  if (change.verb === "set") return http.put<T>(path, { value: change.value }, query);
+  return change.verb === "unset" ? http.delete<T>(path, query) : http.post<T>(`${path}/undo`, undefined, query);
 }
 
 export const settings = {

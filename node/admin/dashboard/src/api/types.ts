@@ -194,6 +194,7 @@ export interface Setting {
 }
 
 export interface ConfigKey extends Setting {
+  version: string;
   default: string;
   help: string;
   allowed: string;
@@ -233,6 +234,7 @@ export interface UserAcl {
 export interface DeviceUser {
   user_id: string;
   is_superuser: boolean;
+  version?: string;
   acl?: UserAcl; // in lists, unless the user is a superuser
 }
 
@@ -264,6 +266,17 @@ export type DeviceRulesOf = "users" | "clients" | "all";
 export interface DeviceRules {
   name: string; // of all: ""
   rules: DeviceRule[];
+  version: string;
+}
+export interface DeviceOutcome {
+  changed: number;
+  changes: { key: string; before: string; after: string }[]; // the first of them
+  not_judged?: number; // of a very large dry run
+  skipped?: number; // of an undo: those that have changed again, and stay
+}
+export interface DeviceChange extends DeviceOutcome {
+  id: string;
+  at: string;
 }
 
 export interface ApiKey {
@@ -378,6 +391,7 @@ export interface DeviceSwitch {
   enable: boolean;
   in_force: boolean;
   fixed_by?: string;
+  version?: string;
 }
 
 export interface TimelineEvent {

@@ -6,6 +6,7 @@ export interface Section {
   key: string;
   value: Record<string, unknown>;
   can_undo: boolean;
+  version: string;
 }
 
 export type BridgeState = "off" | "paused" | "standby" | "idle" | "connecting" | "syncing" | "connected" | "disconnected";

@@ -23,7 +23,7 @@ function move(from: number, to: number): void {
     <el-select v-model="rule.action" :aria-label="t('device.actionOf')">
       <el-option v-for="a in ['publish', 'subscribe', 'all']" :key="a" :value="a" :label="t(`device.action.${a}`)" />
     </el-select>
-    <el-input v-model="rule.topic" class="code" placeholder="press/${clientid}/#" :aria-label="t('device.topic')" spellcheck="false" autocapitalize="none" />
+    <el-input v-model="rule.topic" class="code" placeholder="press/${username}/#" :aria-label="t('device.topic')" spellcheck="false" autocapitalize="none" />
     <el-button :aria-label="t('device.ruleUp', { n: i + 1 })" :disabled="!i" @click="move(i, i - 1)">↑</el-button>
     <el-button :aria-label="t('device.ruleDrop', { n: i + 1 })" @click="draft.rules.splice(i, 1)">×</el-button>
     <p v-if="shadow" class="field-note bad" role="alert">

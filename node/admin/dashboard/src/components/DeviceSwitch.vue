@@ -1,12 +1,12 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
-<!-- Turns the users or the ACL of devices on and off, on all nodes. It first says who will be shut out. -->
+<!-- Turns the users or the ACL of devices on and off, on all nodes. It first shows the cost. -->
 <script setup lang="ts">
 import { computed, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { DeviceSwitch } from "../api/types";
-import { act, isSure, isSureOf } from "../lib/act";
-import { clientsHit } from "../lib/hits";
+import { act } from "../lib/act";
+import { deviceChange } from "../lib/deviceChange";
 import { usePoll } from "../lib/poll";
 import { mayAct } from "../lib/session";
 
@@ -25,11 +25,9 @@ const fixedBy = computed(() => nodes.value.find((s) => s.fixed_by)?.fixed_by ?? 
 const text = (key: string) => t(`device.switch.${props.name}.${key}`);
 
 async function turn(enable: boolean, lead = "") {
-  const isMeant = enable
-    ? await isSureOf(t("device.turnOn"), async () => `${lead} ${await clientsHit({ shut_out_by: props.name })}`, `${text("onSure")} ${t("device.reloads")}`)
-    : await isSure(t("device.turnOff"), `${text("offSure")} ${t("device.reloads")}`, t("device.turnOff"));
-  if (!isMeant) return;
-  await act("", () => api.deviceSwitchSet(props.name, enable));
+  const question = `${lead} ${text(enable ? "onSure" : "offSure")} ${t("device.reloads")}`.trim();
+  await act("", () => deviceChange(text("title"), (query) => api.deviceSwitchSet(props.name, enable, query),
+    { version: nodes.value[0]?.version, question, button: t(enable ? "device.turnOn" : "device.turnOff") })); // the first row is this node's
   emit("turned");
   await poll.now();
 }

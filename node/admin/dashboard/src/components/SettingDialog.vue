@@ -28,7 +28,8 @@ const fault = computed(() => {
   return path === props.setting.key ? said(cause) : "";
 });
 
-const send = (what: Change): Promise<void> => change(props.setting.key, what);
+const { version } = props.setting; // as the form opens
+const send = (what: Change): Promise<void> => change(props.setting.key, { ...what, version });
 const save = () => maySave.value && send({ verb: "set", value: value.value });
 </script>
 

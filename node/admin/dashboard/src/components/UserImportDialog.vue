@@ -3,6 +3,7 @@
 import { ref, shallowRef } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
+import { deviceChange } from "../lib/deviceChange";
 import { useSubmit } from "../lib/submit";
 import { count } from "../lib/format";
 import FilePick from "./FilePick.vue";
@@ -14,11 +15,17 @@ const emit = defineEmits<{ imported: []; close: [] }>();
 const { t } = useI18n();
 const file = shallowRef<File | null>(null);
 const hash = ref<string>();
-const { isBusy, error, submit } = useSubmit(() => emit("imported"));
+let isImported = false;
+const { isBusy, error, submit } = useSubmit(() => isImported && emit("imported"));
 
 async function send(): Promise<void> {
   const chosen = file.value;
-  if (chosen) await submit(async () => t("userImport.done", { n: count((await api.deviceUsersImport(chosen, hash.value ?? "")).success) }));
+  if (!chosen) return;
+  await submit(async () => {
+    const done = await deviceChange(chosen.name, (query) => api.deviceUsersImport(chosen, { ...query, hash: hash.value }), { button: t("userImport.title") });
+    isImported = done !== null;
+    return done ? t("userImport.done", { n: count(done.answer.success) }) : "";
+  });
 }
 </script>
 

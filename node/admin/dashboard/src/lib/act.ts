@@ -43,6 +43,12 @@ export async function act(done: string | (() => string), run: () => Promise<unkn
   }
 }
 
+// As act(), for a change that the operator can cancel: run then returns nothing, and no success is shown.
+export async function actUnlessCancelled(done: string, run: () => Promise<unknown>): Promise<void> {
+  let result: unknown;
+  await act(() => (result ? done : ""), async () => (result = await run()));
+}
+
 // Asks with the sentence of hits() before the text. If they cannot be counted, that is said, and nothing is changed.
 export async function isSureOf(title: string, hits: () => Promise<string>, text: string): Promise<boolean> {
   let counted = "";

@@ -4,8 +4,9 @@ import { computed, reactive, ref } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { DeviceRule, DeviceRules, DeviceRulesOf } from "../api/types";
-import { draftLoad, draftOf, draftSave, draftShadows, entryOf } from "../lib/aclDraft";
-import { act, isSure } from "../lib/act";
+import { aclTitle, draftLoad, draftOf, draftSave, draftShadows, entryOf } from "../lib/aclDraft";
+import { act, actUnlessCancelled } from "../lib/act";
+import { deviceChange } from "../lib/deviceChange";
 import { useList } from "../lib/list";
 import { mayAct } from "../lib/session";
 import AclEntries from "../components/AclEntries.vue";
@@ -24,15 +25,15 @@ const columns = computed(() => [
   { key: "rules", label: t("device.rules"), sort: false as const },
 ]);
 const text = (r: DeviceRule) => `${t(`device.permission.${r.permission}`)} ${t(`device.action.${r.action}`)} ${r.topic}`;
-const name = (r: DeviceRules) => (of.value === "all" ? t("device.of.all") : r.name);
+const name = (r: { name: string }) => (of.value === "all" ? t("device.of.all") : r.name);
 
 const edited = ref<"new" | "old" | "review" | null>(null);
-const form = ref(draftOf("users", "", []));
+const form = ref(draftOf("users"));
 const isReady = computed(() => (of.value === "all" || form.value.name !== "") && form.value.rules.every((r) => r.topic !== ""));
 
 function open(row?: DeviceRules) {
   edited.value = row ? "old" : "new";
-  form.value = draftOf(of.value, row?.name ?? "", row?.rules ?? [], row?.rules.length ? [] : [entryOf("allow", "")]);
+  form.value = draftOf(of.value, row, row?.rules.length ? [] : [entryOf("allow", "")]);
 }
 // New entries go behind those that the name has. If one of those shadows them, the form first shows them all.
 async function send(): Promise<void> {
@@ -43,8 +44,7 @@ async function send(): Promise<void> {
     edited.value = "review";
     return;
   }
-  await draftSave(draft);
-  edited.value = null;
+  if (await draftSave(draft)) edited.value = null;
 }
 async function save() {
   if (!isReady.value) return;
@@ -52,8 +52,8 @@ async function save() {
   await list.now();
 }
 async function remove(row: DeviceRules) {
-  if (!(await isSure(t("user.delete"), t("device.rulesSure", { name: name(row) }), t("user.delete")))) return;
-  await act(t("user.deleted", { name: name(row) }), () => api.deviceRulesDelete(of.value, row.name));
+  await actUnlessCancelled(t("user.deleted", { name: name(row) }), () => deviceChange(aclTitle(of.value, row.name), (query) => api.deviceRulesDelete(of.value, row.name, query),
+    { version: row.version, question: t("device.rulesSure", { name: name(row) }), button: t("user.delete") }));
   await list.now();
 }
 </script>
@@ -63,7 +63,9 @@ async function remove(row: DeviceRules) {
   <p class="hint lead">{{ t("device.rulesAbout") }}</p>
   <device-switch name="authorization" />
   <form class="filters" role="search" @submit.prevent="list.go(1)">
-    <el-select v-model="filter.of" :aria-label="t('device.whose')" data-test="rules-of" @change="list.go(1)"><el-option v-for="k in KINDS" :key="k" :value="k" :label="t(`device.of.${k}`)" /></el-select>
+    <el-radio-group v-model="filter.of" :aria-label="t('device.whose')" data-test="rules-of" @change="list.go(1)">
+      <el-radio-button v-for="k in KINDS" :key="k" :value="k">{{ t(`device.of.${k}`) }}</el-radio-button>
+    </el-radio-group>
     <el-input v-if="of !== 'all'" v-model="filter.search" :placeholder="t('ban.whoHas')" :aria-label="t('ban.whoHas')" clearable @clear="list.go(1)" />
     <el-button native-type="submit">{{ t("list.search") }}</el-button>
   </form>

@@ -5,8 +5,8 @@ import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
 import type { DeviceUser } from "../api/types";
 import { draftLoad, draftOf, draftSave, entryOf } from "../lib/aclDraft";
-import { act, isSure, isSureOf } from "../lib/act";
-import { clientsHit } from "../lib/hits";
+import { act, actUnlessCancelled } from "../lib/act";
+import { deviceChange } from "../lib/deviceChange";
 import { useList } from "../lib/list";
 import { mayAct } from "../lib/session";
 import AclEntries from "../components/AclEntries.vue";
@@ -30,22 +30,25 @@ const passwords = ref<InstanceType<typeof DeviceSwitch>>();
 const enforcement = ref<InstanceType<typeof DeviceSwitch>>();
 const form = reactive({ user_id: "", password: "", is_superuser: false, topic: "" });
 const stored = ref<DeviceUser>();
-const draft = ref(draftOf("users", "", []));
+const draft = ref(draftOf("users"));
 const hasNewEntries = computed(() => !form.is_superuser && JSON.stringify(draft.value.rules) !== JSON.stringify(draft.value.previous));
 const isReady = computed(() => form.user_id !== "" && (edited.value !== "new" || form.password !== "") && (form.is_superuser || draft.value.rules.every((r) => r.topic !== "")));
 
+const titleOf = (name: string): string => t("device.changed.user", { name });
+const userLoad = async (user_id: string): Promise<DeviceUser | undefined> => (await api.deviceUsers({ user_id })).data[0];
+
 async function open(user?: DeviceUser) {
-  if (!(await act("", async () => (draft.value = user ? await draftLoad("users", user.user_id) : draftOf("users", "", []))))) return;
+  if (!(await act("", async () => (draft.value = user ? await draftLoad("users", user.user_id) : draftOf("users"))))) return;
   stored.value = user;
   edited.value = user ? "old" : "new";
   Object.assign(form, { user_id: user?.user_id ?? "", password: "", topic: "", is_superuser: user?.is_superuser ?? false });
 }
 // The user's own entries restrict nothing while a later entry, or authorization.no_match, allows the other topics.
 async function offerDenial(name: string): Promise<void> {
-  const topics = (await api.deviceUsers({ user_id: name })).data[0]?.acl?.topics;
+  const topics = (await userLoad(name))?.acl?.topics;
   if (topics !== "all" && topics !== "not_denied") return;
-  if (!(await isSure(t("device.denyOthers"), t("device.denyOthersSure", { name }), t("device.denyOthers")))) return;
-  await draftSave(await draftLoad("users", name, [entryOf("deny", "#"), entryOf("deny", "$SYS/#")]));
+  const { rules, version } = await draftLoad("users", name, [entryOf("deny", "#"), entryOf("deny", "$SYS/#")]), button = t("device.denyOthers");
+  await deviceChange(button, (query) => api.deviceRulesSet("users", name, rules, query), { version, question: t("device.denyOthersSure", { name }), button });
   await list.now();
 }
 async function saved(hasEntries = false): Promise<void> {
@@ -62,28 +65,31 @@ async function saved(hasEntries = false): Promise<void> {
 async function add(): Promise<void> {
   const { user_id, password, is_superuser, topic } = form;
   const entries = topic && !is_superuser ? await draftLoad("users", user_id, [entryOf("allow", topic)]) : draft.value;
-  stored.value = await api.deviceUserAdd({ user_id, password, is_superuser });
+  if (!(await deviceChange(titleOf(user_id), (query) => api.deviceUserAdd({ user_id, password, is_superuser }, query)))) return;
+  stored.value = await userLoad(user_id);
   draft.value = entries;
   form.password = "";
   if (entries.previous.length) return void (edited.value = "review");
   await change().finally(() => (edited.value &&= "old")); // a topic that is refused can be corrected
 }
-// Sends only what the operator has changed, so that an open form undoes nobody else's change.
 async function change(): Promise<void> {
   const { user_id, password, is_superuser } = form;
   const changes = { ...(password ? { password } : {}), ...(is_superuser === stored.value?.is_superuser ? {} : { is_superuser }) };
-  if (Object.keys(changes).length) stored.value = { ...stored.value, ...(await api.deviceUserChange(user_id, changes)) };
-  if (hasNewEntries.value) await draftSave(draft.value);
-  edited.value = null;
+  if (Object.keys(changes).length) {
+    if (!(await deviceChange(titleOf(user_id), (query) => api.deviceUserChange(user_id, changes, query), { version: stored.value?.version }))) return;
+    form.password = "";
+    stored.value = await userLoad(user_id);
+  }
+  if (!hasNewEntries.value || (await draftSave(draft.value))) edited.value = null;
 }
 async function save() {
   if (!isReady.value) return;
   const done = await act(() => (edited.value ? "" : t("user.saved", { name: form.user_id })), edited.value === "new" ? add : change);
   await (done && !edited.value ? saved(hasNewEntries.value) : list.now());
 }
-async function remove(user: DeviceUser) {
-  if (!(await isSureOf(t("user.delete"), () => clientsHit({ username: user.user_id }), t("device.deleteSure", { name: user.user_id })))) return;
-  await act(t("user.deleted", { name: user.user_id }), () => api.deviceUserDelete(user.user_id));
+async function remove({ user_id: name, version }: DeviceUser) {
+  await actUnlessCancelled(t("user.deleted", { name }), () => deviceChange(titleOf(name), (query) => api.deviceUserDelete(name, query),
+    { version, question: t("device.deleteSure", { name }), button: t("user.delete") }));
   await list.now();
 }
 </script>

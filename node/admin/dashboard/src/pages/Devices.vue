@@ -4,7 +4,9 @@
 import { computed } from "vue";
 import { useI18n } from "vue-i18n";
 import { useRoute } from "vue-router";
+import { mayAct } from "../lib/session";
 import PageHead from "../components/PageHead.vue";
+import DeviceChanges from "./DeviceChanges.vue";
 import DeviceLogins from "./DeviceLogins.vue";
 import DeviceRules from "./DeviceRules.vue";
 import DeviceSources from "./DeviceSources.vue";
@@ -12,9 +14,9 @@ import DeviceUsers from "./DeviceUsers.vue";
 
 const { t } = useI18n();
 const route = useRoute();
-const PARTS = { users: DeviceUsers, rules: DeviceRules, logins: DeviceLogins, sources: DeviceSources };
+const PARTS = { users: DeviceUsers, rules: DeviceRules, logins: DeviceLogins, sources: DeviceSources, changes: DeviceChanges };
 type Part = keyof typeof PARTS;
-const parts = Object.keys(PARTS) as Part[];
+const parts = (Object.keys(PARTS) as Part[]).filter((p) => p !== "changes" || mayAct());
 const part = computed<Part>(() => parts.find((p) => p === route.params.part) ?? "users");
 </script>
 

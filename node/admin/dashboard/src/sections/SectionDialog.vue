@@ -4,6 +4,7 @@
 import { computed, nextTick, reactive, ref, shallowRef, watch } from "vue";
 import { useI18n } from "vue-i18n";
 import { api } from "../api/broker";
+import { NO_VERSION } from "../api/http";
 import type { ConfigKey } from "../api/types";
 import type { Section } from "../api/types_admin";
 import { said } from "../i18n/said";
@@ -64,9 +65,9 @@ const missing = computed(() => [
   ...fields.value.filter((f) => !isFilled([f], values)).map((f) => t(textKey(f.path.replace(/\./g, "_")))),
 ]);
 const whyNot = computed(() => props.obstacle || (missing.value.length ? t("section.missing", { fields: missing.value.join("; ") }) : ""));
-const isNew = !props.stored; // as the form opens: the page goes on refreshing its sections
-const save = () => whyNot.value || change(key.value, { verb: "set", value: section(), isNew }, { name: sectionName(key.value) });
-const undo = (): Promise<void> => change(key.value, { verb: "undo" }, { name: sectionName(key.value), stored: props.stored?.value });
+const version = props.stored?.version ?? NO_VERSION; // as the form opens: the page goes on refreshing its sections
+const save = () => whyNot.value || change(key.value, { verb: "set", value: section(), version }, { name: sectionName(key.value) });
+const undo = (): Promise<void> => change(key.value, { verb: "undo", version }, { name: sectionName(key.value), stored: props.stored?.value });
 // Only a secret that the node sends to a server is bound to an address.
 const sendsSecrets = computed(() => !/^(listeners\.|authentication\.jwt)/.test(key.value));
 

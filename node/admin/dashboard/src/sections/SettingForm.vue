@@ -73,7 +73,7 @@ function edit(k: ConfigKey, value: string): void {
 async function changeOne(key: string, change: Change): Promise<string> {
   faults.delete(key);
   try {
-    return await settingChange(key, change, { name: labelOf(key) });
+    return await settingChange(key, { ...change, version: keys.value.find((k) => k.key === key)?.version }, { name: labelOf(key) });
   } catch (e) {
     if (!(e instanceof ApiError)) throw e;
     const { path, cause } = faultOf(e.message);

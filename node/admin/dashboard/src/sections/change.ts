@@ -2,8 +2,6 @@
 // Every change of a cluster setting first asks the node what it would cost, and the operator if it costs anything.
 import { ElMessageBox } from "element-plus";
 import { h, type VNode } from "vue";
-import { api } from "../api/broker";
-import { ApiError } from "../api/http";
 import { settings, type Change, type Cost, type Outcome, type Preview } from "../api/settings";
 import { i18n, t } from "../i18n";
 import { said } from "../i18n/said";
@@ -19,8 +17,8 @@ export interface Wording {
 }
 
 const known = (key: string): boolean => i18n.global.te(key);
-const paragraph = (text: string): VNode => h("p", plain(text));
-const list = (lines: string[], name: string): VNode[] => (lines.length ? [h("ul", { class: name, "data-test": name }, lines.map((line) => h("li", plain(line))))] : []);
+export const paragraph = (text: string): VNode => h("p", plain(text));
+export const list = (lines: string[], name: string): VNode[] => (lines.length ? [h("ul", { class: name, "data-test": name }, lines.map((line) => h("li", plain(line))))] : []);
 const sentence = (text: string): string => (i18n.global.locale.value.startsWith("zh") ? `${text}\u3002` : `${text.charAt(0).toUpperCase()}${text.slice(1)}.`);
 const costText = (c: Cost): string => (known(`cost.kind.${c.kind}`) ? t(`cost.kind.${c.kind}`, { name: c.name, n: count(c.count) }) : sentence(said(c.text)));
 const clientsOf = ({ clients, count: n }: Cost): VNode[] =>
@@ -46,10 +44,11 @@ function undoText(name: string, { is_set, value = "" }: Preview, stored: object 
   ];
 }
 
-export async function isWanted(name: string, { verb }: Pick<Change, "verb">, preview: Preview, question?: string, stored?: object): Promise<boolean> {
+// Shows the lead and the cost, and asks. With neither, the answer is yes.
+export async function isCostAccepted(name: string, lead: VNode[], preview: Preview, button: string, isGrave: boolean): Promise<boolean> {
   const { cost, warning, not_counted, unknown = [], too_old, sample } = preview;
   const parts = [
-    ...(question ? [paragraph(question)] : []), ...(verb === "undo" ? undoText(name, preview, stored) : []),
+    ...lead,
     ...(warning ? [paragraph(t("settings.trialFailed")), paragraph(said(warning))] : []),
     ...costList(t("cost.lead"), cost, "cost"), ...costList(t("cost.unknown"), unknown, "cost-unknown"),
     ...(sample ? [paragraph(t("cost.sample", { judged: count(sample.judged), known: count(sample.known) }))] : []),
@@ -58,11 +57,16 @@ export async function isWanted(name: string, { verb }: Pick<Change, "verb">, pre
   if (too_old) parts.push(paragraph(t("cost.tooOld", { nodes: too_old.join(", ") })));
   if (not_counted.length) parts.push(paragraph(t("cost.notCounted", { nodes: not_counted.join(", ") })));
   return ElMessageBox.confirm(h("div", { class: "change-question" }, parts), plain(name), {
-    confirmButtonText: t(verb === "unset" && question ? "section.delete" : `cost.button.${verb}`),
+    confirmButtonText: button,
     cancelButtonText: t("act.cancel"),
-    confirmButtonClass: cost.length || warning || question ? "el-button--danger" : "",
+    confirmButtonClass: cost.length || warning || isGrave ? "el-button--danger" : "",
     autofocus: false,
   }).then(() => true, () => false);
+}
+
+export function isWanted(name: string, { verb }: Pick<Change, "verb">, preview: Preview, question?: string, stored?: object): Promise<boolean> {
+  const lead = [...(question ? [paragraph(question)] : []), ...(verb === "undo" ? undoText(name, preview, stored) : [])];
+  return isCostAccepted(name, lead, preview, t(verb === "unset" && question ? "section.delete" : `cost.button.${verb}`), Boolean(question));
 }
 
 export const outcomeText = (done: string, { not_in_force }: Outcome): string =>
@@ -71,7 +75,6 @@ export const outcomeText = (done: string, { not_in_force }: Outcome): string =>
 // Returns the message of success, or "" if the operator has cancelled. Throws the node's refusal.
 export async function settingChange(key: string, change: Change, { name = key, question, stored }: Wording = {}): Promise<string> {
   if (!(await isWanted(name, change, await settings.preview(key, change), question, stored))) return "";
-  if (change.verb === "set" && change.isNew && (await api.configSections()).some((s) => s.key === key)) throw new ApiError(409, "ALREADY_EXISTS", t("section.exists"));
   return outcomeText(t(`cost.done.${change.verb}`, { name }), await settings.apply(key, change));
 }
 
