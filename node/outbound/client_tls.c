@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/outbound/client_tls.h"
 
+#include "node/libcurl/ca_cache.h"
 #include "node/outbound/pem_text.h"
 #include "proto/base/check.h"
 
@@ -146,6 +147,7 @@ void client_tls_prepare(CURL *e, const json_t *connector)
     if (has(ssl, "cacertfile") || has(ssl, "capath") || has(ssl, "cacert")) {
         curl_easy_setopt(e, CURLOPT_CAINFO, NULL);
         curl_easy_setopt(e, CURLOPT_CAPATH, NULL);
+        ca_cache_shorten(e);
     }
     if (has(ssl, "psk"))
         curl_easy_setopt(e, CURLOPT_SSL_CIPHER_LIST, PSK_CIPHERS);

@@ -2,6 +2,7 @@
 #include "node/io/access/hook_server.h"
 
 #include "node/rights/acl.h"
+#include "node/libcurl/ca_cache.h"
 #include "proto/base/clock.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
@@ -191,6 +192,7 @@ static void curl_prepare(CURL *c, struct hook_server *h, uint32_t timeout_ms, st
     if (*h->conf.cafile) {
         curl_easy_setopt(c, CURLOPT_CAINFO, h->conf.cafile);
         curl_easy_setopt(c, CURLOPT_CAPATH, NULL); /* or the system's CAs would count as well */
+        ca_cache_shorten(c);
     }
 }
 

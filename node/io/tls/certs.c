@@ -182,6 +182,8 @@ void certs_set(struct certs *c, const struct io_tls_conf *conf, SSL_CTX *ctx)
     SSL_CTX *old = NULL;
 
     pthread_mutex_lock(&c->lock);
+    const bool has_new_text = !ctx && !bytes_eq(bytes_str(c->conf->cert), bytes_str(conf->cert));
+    c->is_stale |= has_new_text;
     c->conf = conf;
     if (ctx) {
         old = c->ctx;
@@ -191,17 +193,24 @@ void certs_set(struct certs *c, const struct io_tls_conf *conf, SSL_CTX *ctx)
     }
     pthread_mutex_unlock(&c->lock);
     SSL_CTX_free(old);
+    if (has_new_text)
+        certs_check(c);
 }
 
+/* A refusal may end without a change of the files: a certificate becomes valid, or a key readable. So refused
+ * files are tried at each check, and only the first refusal is logged. */
 void certs_check(struct certs *c)
 {
     SSL_CTX *fresh, *old = NULL;
     struct file_fault fault;
 
     pthread_mutex_lock(&c->lock);
-    if (marks_update(c)) {
-        fresh = certs_ctx_new(c);
-        if (fresh && is_worse(c, c->conf, fresh, &fault)) {
+    const bool has_changed = marks_update(c);
+    if (has_changed || c->is_stale) {
+        const struct certs trial = {
+            .listener = c->listener, .log = has_changed ? c->log : NULL, .conf = c->conf, .ctx = c->ctx};
+        fresh = certs_ctx_new(&trial);
+        if (fresh && is_worse(&trial, c->conf, fresh, &fault)) {
             SSL_CTX_free(fresh);
             fresh = NULL;
         }
@@ -212,7 +221,7 @@ void certs_check(struct certs *c)
             LOG(c->log, LOG_NOTICE, "tls certificate_loaded listener=%s file=%s", c->listener,
                 c->conf->certfile);
         } else {
-            LOG(c->log, LOG_ERROR, "tls certificate_kept listener=%s file=%s", c->listener,
+            LOG(trial.log, LOG_ERROR, "tls certificate_kept listener=%s file=%s", c->listener,
                 c->conf->certfile);
         }
     }

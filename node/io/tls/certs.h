@@ -4,7 +4,8 @@
 
 /* The certificate and key of one listener, as an SSL_CTX that all workers share. The files are looked at now
  * and then; when they have changed and are good, new connections get the new ones and existing connections
- * keep theirs. When they are bad the old ones stay in use and the log says why. */
+ * keep theirs. When they are bad the old ones stay in use, the log says why, and each look tries them again.
+ */
 
 #include "node/io/io_conf.h"
 #include "proto/base/err.h"
@@ -33,8 +34,8 @@ SSL_CTX *certs_ref(struct certs *c, struct io_cert_names *names);
 /* What a listener with this configuration would use; NULL: its files cannot be used, logged, and *fault says
  * why. Any thread. */
 SSL_CTX *certs_try(struct certs *c, const struct io_tls_conf *conf, struct file_fault *fault);
-/* New connections get ctx, of certs_try(), which c takes; NULL: the one in use stays. conf outlives c or the
- * next certs_set(). */
+/* New connections get ctx, of certs_try(), which c takes; NULL: the one in use stays, unless conf has another
+ * certificate as text. conf outlives c or the next certs_set(). */
 void certs_set(struct certs *c, const struct io_tls_conf *conf, SSL_CTX *ctx);
 /* Looks at the files. Any thread. */
 void certs_check(struct certs *c);
