@@ -136,6 +136,12 @@ listeners:
       # Example: {site: "${jwt.site}"}
       #client_attrs: auto
 
+      # Let the listener's clients that have no tenant use the topics of all tenants; auto is true
+      # if its own client_attrs is {}, and else mqtt.all_tenants. Set it for a listener of back
+      # ends, and give that logins of its own.
+      # Value: true or false, or auto (reload)
+      #all_tenants: auto
+
       # User properties that Covey sets in the messages of the listener's clients; auto is
       # mqtt.publisher_properties. Set it only for clients that you trust, since they can send any
       # property that it does not name.
@@ -212,6 +218,7 @@ listeners:
       #allow_anonymous: auto
       #use_username_as_clientid: auto
       #client_attrs: auto
+      #all_tenants: auto
       #publisher_properties: auto
       #authentication: [auto]
       #password_file: ""
@@ -223,6 +230,12 @@ listeners:
       tcp_options:
         #backlog: 1024
         #nodelay: true
+      # A certificate, its chain and its private key as one PEM text, which replace those of
+      # ssl_options. covey ctl listeners certificate sets it for a listener whose certificate is in
+      # a file.
+      # Value: a text in PEM format of at most 64KB (reload)
+      # Example: "-----BEGIN CERTIFICATE----- ..."
+      #certificate: ""
       ssl_options:
         # PEM file with the server's certificate, followed by its chain. TLS needs it. With Let's
         # Encrypt it is fullchain.pem.
@@ -338,6 +351,7 @@ listeners:
       #allow_anonymous: auto
       #use_username_as_clientid: auto
       #client_attrs: auto
+      #all_tenants: auto
       #publisher_properties: auto
       #authentication: [auto]
       #password_file: ""
@@ -392,6 +406,7 @@ listeners:
       #allow_anonymous: auto
       #use_username_as_clientid: auto
       #client_attrs: auto
+      #all_tenants: auto
       #publisher_properties: auto
       #authentication: [auto]
       #password_file: ""
@@ -403,6 +418,7 @@ listeners:
       tcp_options:
         #backlog: 1024
         #nodelay: true
+      #certificate: ""
       ssl_options:
         #certfile: ""
         #keyfile: ""
@@ -460,6 +476,7 @@ listeners:
       #allow_anonymous: auto
       #use_username_as_clientid: auto
       #client_attrs: auto
+      #all_tenants: auto
       #publisher_properties: auto
       #authentication: [auto]
       #password_file: ""
@@ -502,6 +519,11 @@ mqtt:
   # Value: a map of at most 8 names and their values (reload)
   # Example: {site: "${jwt.site}"}
   #client_attrs: ""
+
+  # Let clients that have no tenant use the topics of all tenants, at every listener. An upgrade
+  # keeps it on where 0.4.0 had tenants. Prefer all_tenants of the back ends' listener.
+  # Value: true or false (reload)
+  #all_tenants: false
 
   # User properties that Covey sets in each message and will, in place of the client's own of these
   # names, from ${username}, ${clientid}, ${peerhost}, ${cert_common_name} and ${client_attrs.NAME};

@@ -52,7 +52,8 @@ covey_library(NAME node_app
     config/config_stored.c
     config/config_sso.c
     config/config_suggest.c
-    config/config_text.c
+    config/config_tenants.c
+  config/config_text.c
     config/config_value.c
     config/config_yaml.c
     cli/console.c

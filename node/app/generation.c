@@ -34,6 +34,7 @@ static void dashboard_listener_add(struct generation *g)
     s->publisher_properties = g->conf->mqtt.publisher_properties.list;
     s->listener = "dashboard:local";
     s->is_internal = s->anonymous_allowed = true;
+    s->tenant_access = TENANT_ACCESS_ALL;
     s->limits[LIMIT_ADDRESS].is_on = false;
     g->listeners[g->listeners_n++] =
         (struct io_listener_conf){.kind = IO_WS, .name = s->listener, .ws.path = "/mqtt", .settings = s};
@@ -52,6 +53,7 @@ static void bridge_listener_add(struct generation *g)
     s->topic_levels_max = s->server_keep_alive_s = 0;
     s->subscriptions_max = s->flapping_count_max = 0;
     s->session_expiry_max_s = SECONDS_FOREVER;
+    s->tenant_access = TENANT_ACCESS_ALL;
     s->limits[LIMIT_ADDRESS].is_on = false;
     g->listeners[g->listeners_n++] = (struct io_listener_conf){.name = s->listener, .settings = s};
 }

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/migration.h"
 
+#include "node/admin/secrets/setting_section.h"
 #include "node/admin/settings/setting_table.h"
 #include "node/admin/timeline/timeline.h"
+#include "node/app/config/config_tenants.h"
 #include "node/app/config/settings.h"
 #include "node/backup/origin.h"
 #include "proto/base/check.h"
@@ -31,6 +33,9 @@ static const struct former_default {
     {"0.1.0", "0.3.0", "limits.user.backlogs_count_as_subscriptions", "false", false},
     {"0.3.0", "0.3.0", "limits.user.backlogs_count_as_queues", "true", false},
 };
+
+/* Only a node with tenants gets this default, so that tenants which come later are protected. */
+static const struct former_default tenants_default = {"0.4.0", "0.4.0", "mqtt.all_tenants", "true", false};
 
 /* In STORE_META: the version that has started last, from RELEASE_KEY_SINCE on, or that of a restored backup.
  */
@@ -77,6 +82,30 @@ static void former_default_put(struct store_batch *batch, const struct former_de
         d->is_group_setting ? "setting" : "default", d->key, d->value, why);
 }
 
+/* The configuration of a restored node lacks its cluster settings as yet, so the store is searched too. */
+static bool had_tenants(struct store_reader *r, const struct config *conf)
+{
+    struct store_walk w = {.reader = r, .table = STORE_META, .prefix = bytes_str(SETTING_PREFIX)};
+    bool has_tenants = conf->tenant_roots.n != 0;
+    while (store_walk_next(&w)) {
+        const bool is_of_attrs = bytes_eq(w.key, bytes_str(SETTING_PREFIX "mqtt.client_attrs")) ||
+                                 bytes_starts(w.key, bytes_str(SETTING_PREFIX "listeners."));
+        json_t *record =
+            is_of_attrs && w.result == OK ? json_loadb((const char *)w.value.p, w.value.n, 0, NULL) : NULL;
+        json_t *state = json_object_get(record, "now"), *section = setting_section_masked(state);
+        has_tenants |= config_setting_gives_tenants(section ? section : json_object_get(state, "value"));
+        json_decref(section);
+        json_decref(record);
+    }
+    return has_tenants;
+}
+
+static bool former_default_is_due(const struct former_default *d, const char *release, struct store_reader *r)
+{
+    return strverscmp(d->first, release) <= 0 && strverscmp(release, d->last) <= 0 &&
+           !setting_is_stored(r, bytes_str(d->key));
+}
+
 static void migration_plan(struct store_batch *batch, struct store_reader *r, const struct config *conf,
                            struct log_sink *log)
 {
@@ -86,11 +115,12 @@ static void migration_plan(struct store_batch *batch, struct store_reader *r, co
     char *release = last_release_find(r, stored, conf->node.data_dir);
     for (size_t i = 0; i < array_len(former_defaults); i++) {
         const struct former_default *d = &former_defaults[i];
-        if (strverscmp(d->first, release) <= 0 && strverscmp(release, d->last) <= 0 &&
-            (settings_of(conf).backlogs.groups_n || !d->is_group_setting) &&
-            !setting_is_stored(r, bytes_str(d->key)))
+        if (former_default_is_due(d, release, r) &&
+            (settings_of(conf).backlogs.groups_n || !d->is_group_setting))
             former_default_put(batch, d, log);
     }
+    if (former_default_is_due(&tenants_default, release, r) && had_tenants(r, conf))
+        former_default_put(batch, &tenants_default, log);
     free(release);
     if (!bytes_eq(stored, bytes_str(COVEY_VERSION)))
         store_batch_put(batch, STORE_META, bytes_str(RELEASE_KEY), bytes_str(COVEY_VERSION));

@@ -4,9 +4,9 @@
 #include "node/admin/kit/json.h"
 #include "node/admin/secrets/setting_section.h"
 #include "node/app/config/config_arena.h"
+#include "node/app/config/config_tenants.h"
 #include "node/file/file_replace.h"
 #include "proto/base/log.h"
-#include "proto/topic/attrs.h"
 
 #include <errno.h>
 #include <fnmatch.h>
@@ -18,22 +18,12 @@ static const char *tenants_path(const struct config *conf)
     return config_arena_printf(conf->arena, "%s/tenant_listeners", conf->node.data_dir);
 }
 
-/* Returns the key from which the listener has its attributes. */
-static const struct config_item *attrs_item(const struct config *conf, const struct config_listener *l)
-{
-    for (const struct config_item *own = conf->items; own < conf->items + conf->items_n; own++)
-        if (own->listener == (size_t)(l - conf->listeners) && !own->is_auto &&
-            strcmp(strrchr(own->path, '.'), ".client_attrs") == 0)
-            return own;
-    return config_item_find(conf, "mqtt.client_attrs");
-}
-
 static json_t *tenant_listeners(const struct config *conf)
 {
     json_t *ids = json_object();
     for (const struct config_listener *l = conf->listeners; l < conf->listeners + conf->listeners_n; l++)
-        if (l->enable && l->has_tenants)
-            json_put(ids, l->id, json_boolean(config_item_is_local(attrs_item(conf, l))));
+        if (l->has_tenants && config_listener_is_defined(conf, l))
+            json_put(ids, l->id, json_boolean(config_item_is_local(config_attrs_item(conf, l))));
     return ids;
 }
 
@@ -43,15 +33,15 @@ static const char *loss_find(json_t *before, const struct config *next, enum ten
     const char *fault = NULL;
     for (size_t i = 0; !fault && i < next->listeners_n; i++) {
         const struct config_listener *l = &next->listeners[i];
-        if (!l->enable || l->has_tenants || !json_object_get(before, l->id))
+        if (l->has_tenants || !json_object_get(before, l->id) || !config_listener_is_defined(next, l))
             continue;
-        const struct config_item *item = attrs_item(next, l);
-        const bool is_empty_map = *item->text && !l->client_attrs.list;
+        const struct config_item *item = config_attrs_item(next, l);
         const bool is_key_lost = item->origin == CONFIG_FROM_DEFAULT && json_bool(before, l->id, false);
         if (change == TENANTS_IMPORT)
             fault =
                 config_arena_printf(next->arena, "it would turn off the tenants of the listener %s", l->id);
-        else if (!is_empty_map && (change == TENANTS_SET || config_item_is_local(item) || is_key_lost))
+        else if (!config_attrs_are_off(item) &&
+                 (change == TENANTS_SET || config_item_is_local(item) || is_key_lost))
             fault = config_arena_printf(next->arena,
                                         "%s: the listener %s would lose its tenants: keep the attribute "
                                         "tenant, or first set client_attrs to {} to turn tenants off",
@@ -61,10 +51,24 @@ static const char *loss_find(json_t *before, const struct config *next, enum ten
     return fault;
 }
 
+/* An import may bring a new listener for back ends, but gives the clients of no present one all tenants. */
+static const char *opening_find(const struct config *now, const struct config *next)
+{
+    for (size_t i = 0; now->tenant_roots.n && i < next->listeners_n; i++) {
+        const struct config_listener *l = &next->listeners[i], *old = config_listener_find(now, l->id);
+        if (l->all_tenants && !l->has_tenants && old && !old->all_tenants &&
+            config_listener_is_defined(now, old))
+            return config_arena_printf(next->arena,
+                                       "it would open the topics of all tenants to the listener %s", l->id);
+    }
+    return NULL;
+}
+
 const char *tenants_loss_check(const struct config *now, const struct config *next,
                                enum tenants_change change)
 {
-    return loss_find(tenant_listeners(now), next, change);
+    const char *fault = loss_find(tenant_listeners(now), next, change);
+    return fault || change != TENANTS_IMPORT ? fault : opening_find(now, next);
 }
 
 const char *tenants_loss_check_start(const struct config *next)
@@ -103,20 +107,12 @@ static const json_t *client_attrs_in(const char *key, const json_t *value)
                                                                                                    : value;
 }
 
-static bool attrs_have_tenant(const json_t *attrs)
-{
-    json_t *parsed = json_is_string(attrs) ? config_yaml_map(json_string_value(attrs)) : NULL;
-    const bool has_tenant = json_object_get(parsed ? parsed : attrs, ATTR_TENANT) != NULL;
-    json_decref(parsed);
-    return has_tenant;
-}
-
 bool tenants_loss_in_setting(const json_t *values, const char *key, const json_t *imported)
 {
     const json_t *present = json_object_get(values, key),
                  *inherited = json_object_get(values, "mqtt.client_attrs");
     const json_t *before = client_attrs_in(key, present), *after = client_attrs_in(key, imported);
     const bool is_new_listener = !present && setting_section_kind(key) == SECTION_LISTENER;
-    return (before || after) && !is_new_listener && attrs_have_tenant(before ? before : inherited) &&
-           !attrs_have_tenant(after ? after : inherited);
+    return (before || after) && !is_new_listener && config_attrs_name_tenant(before ? before : inherited) &&
+           !config_attrs_name_tenant(after ? after : inherited);
 }

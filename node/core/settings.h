@@ -138,6 +138,17 @@ struct vet_chain {
 /* Where a listener takes client ids from, see access/client_id.h. */
 enum id_from { ID_FROM_CLIENT, ID_FROM_USERNAME, ID_FROM_CERTIFICATE };
 
+/* Which tenants' topics a client without a tenant may use. Sessions and tunnels carry these numbers. */
+enum tenant_access {
+    TENANT_ACCESS_UNKNOWN, /* a release before 0.5.0 has admitted the client */
+    TENANT_ACCESS_NONE,
+    TENANT_ACCESS_ALL,
+};
+static inline enum tenant_access tenant_access_of(uint32_t number)
+{
+    return number <= TENANT_ACCESS_ALL ? (enum tenant_access)number : TENANT_ACCESS_NONE;
+}
+
 struct settings {
     const char *listener;   /* "tcp:default" */
     uint16_t port;          /* that it is bound to; 0: none */
@@ -154,8 +165,13 @@ struct settings {
     uint32_t listeners_n;
     /* A listener with tenants whose users can log in here without a tenant; NULL: there is none. */
     const char *bypassed_listener;
-    bool has_tenants;         /* client_attrs has the name `tenant` */
-    uint32_t packet_size_max; /* bytes after which a packet is refused, fixed header included */
+    const char *const *tenant_roots; /* the levels before a tenant's name in topics, of the whole cluster */
+    uint32_t tenant_roots_n;
+    const char *tenant_record; /* what this node shares about its tenants, see node/tenants/record.h */
+    enum tenant_access tenant_access;
+    bool is_tenant_access_local; /* the node's file or environment gives tenant_access */
+    bool has_tenants;            /* client_attrs has the name `tenant` */
+    uint32_t packet_size_max;    /* bytes after which a packet is refused, fixed header included */
     uint16_t client_id_bytes_max;
     uint16_t topic_levels_max; /* 0: no limit */
     uint8_t qos_max;

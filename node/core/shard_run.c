@@ -85,7 +85,7 @@ struct shard *shard_new(struct node *node, uint32_t number)
     reviews_init(&sh->reviews);
     login_order_init(&sh->login_order);
     gate_init(&sh->gate, node->conf.acl, node->conf.acl_slots, node->conf.asks);
-    if (sh->settings->hides_sys)
+    if (sh->settings->hides_sys || sh->settings->tenant_roots_n)
         gate_renew(sh);
     list_init(&sh->releases);
     ptrtab_init(&sh->sessions, offsetof(struct session, hash), NULL);
@@ -360,12 +360,14 @@ void shard_settings_set(struct shard *sh, const struct settings *settings)
     sh->settings = settings;
     const bool may_have_dead_letters = sh->gate.acl && settings->backlogs.groups_n;
     const bool attrs_differ = listeners_attrs_differ(before, settings);
-    const bool tenants_may_differ = attrs_differ && (sh->gate.acl || tenants_listener_find(settings));
+    const bool tenants_may_differ =
+        (attrs_differ && sh->gate.acl) || tenant_settings_differ(before, settings);
     if (before->hides_sys != settings->hides_sys || may_have_dead_letters || tenants_may_differ)
         gate_renew(sh);
     TELL(sh, settings, .before = before);
     long_queues_on_settings(sh, before);
-    if (attrs_differ || settings_reserve_more_ids(before, settings))
+    if (attrs_differ || (settings->tenant_roots_n && !before->tenant_roots_n) ||
+        settings_reserve_more_ids(before, settings))
         reviews_on_attrs(sh);
     histories_tick(sh);
 }

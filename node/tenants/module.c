@@ -1,14 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The module that shows tenants to operators. */
+/* The module that shows tenants to operators, and tells the cluster that this node has some. */
 #include "node/admin/command.h"
 #include "node/admin/command/listings.h"
 #include "node/admin/env.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
 #include "node/core/node.h"
+#include "node/tenants/record.h"
+#include "proto/base/mem.h"
+
+#include <stdlib.h>
 
 extern const struct api_route api_routes_tenants[];
 extern const struct command commands_tenants[];
+extern const struct admin_module tenants_module;
 
 #define CTL_TENANT_COLUMNS "tenant connections sessions subscriptions mqueue_len mqueue_bytes"
 
@@ -25,17 +30,36 @@ static const struct alarm_help tenant_alarms[] = {
             "Authentication servers",
             "tenants_bypassed/LISTENER",
             LEVEL_WARNING,
-            "A listener without tenants shares a login method with a listener that has tenants, or admits "
-            "anonymous clients from other machines. Only the ACL keeps its clients from the topics of all "
-            "tenants.",
+            "A listener without tenants shares a login method with a listener that has tenants on any node, "
+            "has "
+            "its name, or admits anonymous clients from other machines. Customers that log in there share "
+            "their "
+            "topics. At a listener for back ends, they reach those of all tenants.",
             "Give the listener logins of its own, by its keys authentication and password_file, or name "
             "tenant in its client_attrs.",
         },
     {0},
 };
 
+static void *tenants_start(struct admin_env *env)
+{
+    (void)env;
+    return mem_zalloc(sizeof(struct tenant_record_writer));
+}
+
+static void tenants_free(struct admin_env *env)
+{
+    free(module_state(env, &tenants_module));
+}
+
+static void tenants_share(struct admin_env *env)
+{
+    tenant_record_update(module_state(env, &tenants_module), env);
+}
+
 static void tenants_tick(struct admin_env *env, uint64_t wall_ms)
 {
+    tenants_share(env);
     const struct settings *node = node_settings(env->conf.node);
     for (uint32_t i = 0; i < node->listeners_n; i++) {
         const struct settings *l = &node->listeners[i];
@@ -49,6 +73,9 @@ static void tenants_tick(struct admin_env *env, uint64_t wall_ms)
 const struct admin_module tenants_module = {
     .alarms = {tenant_alarms},
     .tick = tenants_tick,
+    .start = tenants_start,
+    .ready = tenants_share,
+    .free = tenants_free,
     .routes = {api_routes_tenants},
     .commands = {commands_tenants},
     .help_groups = {[HELP_CLIENTS] = "tenants"},

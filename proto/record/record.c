@@ -39,6 +39,7 @@ static void identity_message(Covey__Record__Identity *m, const struct record_ide
     m->attrs = data_of(r->attrs);
     m->mount_attrs = data_of(r->mount_attrs);
     m->attrs_digest = r->attrs_digest;
+    m->tenant_access = r->tenant_access;
     m->verifier = data_of(r->verifier);
     m->is_user_recreated = r->is_user_recreated;
     m->is_user_deleted = r->is_user_deleted;
@@ -62,6 +63,7 @@ static struct record_identity identity_from(const Covey__Record__Identity *m)
                                     .attrs = bytes_from(m->attrs),
                                     .mount_attrs = bytes_from(m->mount_attrs),
                                     .attrs_digest = m->attrs_digest,
+                                    .tenant_access = m->tenant_access,
                                     .verifier = bytes_from(m->verifier),
                                     .is_user_recreated = m->is_user_recreated,
                                     .is_user_deleted = m->is_user_deleted};

@@ -21,7 +21,7 @@ struct record_identity {
     bool is_known;
     bool is_superuser, has_acl, is_acl_whole, is_user_deleted, is_user_recreated;
     struct bytes address, cert_name, listener, acl, login_name, attrs, mount_attrs, verifier;
-    uint32_t attrs_digest;
+    uint32_t attrs_digest, tenant_access;
     uint64_t edge, credential;
 };
 

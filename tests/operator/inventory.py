@@ -26,6 +26,7 @@ EXEMPT = {
     "command cluster hold": "it is a part of that merge",
     "command cluster recover": "it is for a lost quorum, and may lose acknowledged messages",
     "key mqtt.use_username_as_clientid": "it gives all clients other ids, and so other sessions; a step changes a listener's key",
+    "key mqtt.all_tenants": "it opens the tenants to the whole fleet; a step changes a listener's key",
     "key authorization.deny_action": "with disconnect, asking for a verdict ends the connection",
 }
 # The first words of the help of a command that changes nothing.

@@ -103,6 +103,7 @@ def further_values(site: Installation) -> dict[str, Any]:
         "authentication.jwt.public_key": text("server.pem"),
         **{f"{SPARE}ssl_options.{key}": None for key in site.tls}, f"{SPARE}ssl_options.verify": "verify_peer",
         **{f"{SPARE}ssl_options.{key}": text(name) for key, name in {"cert": "server.pem", "key": "server.key", "cacert": "ca.pem", "crl": "crl.pem"}.items()},
+        f"{SPARE}certificate": text("server.pem") + text("server.key"),
         "histories.filed": {"topic": "filed/#"},
         "bridges.filed": {"server": remote, "in": ["filed/#"]}, "shared_groups": {**GROUPS, "filed": {"prefetch": 1}},
         "user_sources.filed": {**SOURCE, "user_query": "SELECT password_hash, salt FROM device WHERE name = ${username} AND false"},

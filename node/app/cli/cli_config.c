@@ -5,6 +5,7 @@
 #include "node/app/config/config_records.h"
 #include "node/app/config/config_show.h"
 #include "node/app/config/config_suggest.h"
+#include "node/app/tenants_loss.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -82,7 +83,7 @@ static void on_library_missing(void *report, enum library_need need, const char 
                           error);
 }
 
-static int check_and_print(const struct cli *cli, const char *named, bool loads_libraries)
+static int check_and_print(const struct cli *cli, const char *named, bool is_for_this_node)
 {
     struct config_report report;
     struct cli with_file = *cli;
@@ -92,8 +93,11 @@ static int check_and_print(const struct cli *cli, const char *named, bool loads_
     config_report_init(&report);
     const struct config_source source = cli_source(&with_file, CONFIG_FILES_CHECKED);
     struct config *conf = config_load(&source, &report);
-    if (conf && loads_libraries)
+    if (conf && is_for_this_node)
         config_libraries_check(conf->user_sources, conf->connectors, on_library_missing, &report);
+    const char *loss = conf && is_for_this_node ? tenants_loss_check_start(conf) : NULL;
+    if (loss)
+        config_report_add(&report, CONFIG_ERROR, "", "", "%s", loss);
     config_report_print(&report, stderr);
     if (!file)
         file = "no file, defaults and environment only";

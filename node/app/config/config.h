@@ -81,6 +81,7 @@ struct config_templates {
 };
 
 struct config_mqtt {
+    bool all_tenants;
     uint64_t max_packet_size;
     uint64_t max_clientid_len;
     bool use_username_as_clientid;
@@ -338,7 +339,8 @@ struct config_ssl {
     const char *keyfile;
     const char *cacertfile;
     const char *cert, *key, *cacert, *crl; /* PEM text in place of the files */
-    uint64_t versions;                     /* CONFIG_TLSV1_* */
+    const char *certificate;    /* PEM text of a chain and its key, in place of both texts and both files */
+    uint64_t versions;          /* CONFIG_TLSV1_* */
     struct config_list ciphers; /* names starting with TLS_ are TLS 1.3 suites; empty: OpenSSL's choice */
     enum config_verify verify;
     bool fail_if_no_peer_cert;
@@ -377,6 +379,9 @@ struct config_listener {
     bool use_username_as_clientid;
     struct config_templates client_attrs, publisher_properties;
     bool has_tenants;
+    bool all_tenants;
+    bool is_all_tenants_local;       /* the node's file or environment decides all_tenants */
+    const char *bypassed_listener;   /* as in struct settings */
     const char *mountpoint_in_force; /* `mountpoint`, or the default of tenants */
     bool nodelay;
     struct config_list access_rules;
@@ -453,6 +458,8 @@ struct config {
     struct config_item *items;
     size_t items_n;
     struct config_arena *arena;
+    struct config_list tenant_roots;     /* as in struct settings */
+    const char *tenant_record;           /* what this node's record of tenants should be (config_tenants.h) */
     struct json_t *setting_faults;       /* {KEY: why the cluster setting is left out}; NULL: none is */
     struct json_t *setting_overrides;    /* {KEY: the key that overrides it or a part, and where}; likewise */
     struct json_t *incomplete_listeners; /* {ID: what it lacks}; likewise */

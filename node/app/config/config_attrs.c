@@ -115,6 +115,18 @@ static void templates_read(struct config_build *b, const struct config_item *ite
     t->list = config_arena_take(b->conf->arena, attrs_take(&list));
 }
 
+static void all_tenants_resolve(struct config_build *b, size_t at, const struct config_item *attrs)
+{
+    struct config_listener *l = &b->conf->listeners[at];
+    const struct config_item *decisive = config_build_listener_item(b, at, "all_tenants");
+    if (decisive->is_auto) {
+        const bool has_empty_map = !attrs->is_auto && *l->client_attrs.text && !l->client_attrs.list;
+        l->all_tenants = has_empty_map || b->conf->mqtt.all_tenants;
+        decisive = has_empty_map ? attrs : config_build_item(b, "mqtt.all_tenants");
+    }
+    l->is_all_tenants_local = config_item_is_local(decisive);
+}
+
 void config_attrs_resolve(struct config_build *b)
 {
     struct config_mqtt *m = &b->conf->mqtt;
@@ -133,6 +145,7 @@ void config_attrs_resolve(struct config_build *b)
             l->publisher_properties.list = m->publisher_properties.list;
         l->has_tenants = attrs_tenant(bytes_str(l->client_attrs.list)).n != 0;
         l->mountpoint_in_force = l->has_tenants && !*l->mountpoint ? MOUNT_OF_TENANTS : l->mountpoint;
+        all_tenants_resolve(b, i, attrs);
     }
 }
 

@@ -60,6 +60,10 @@ void config_records_check(struct config_build *b);
 void config_hooks_resolve(struct config_build *b);
 void config_hooks_check(struct config_build *b);
 
+/* The last step (config_tenants.c): sets tenant_roots, tenant_record, and each listener's bypassed_listener.
+ * `stored` has all cluster settings, also those that are left out. */
+void config_tenants_resolve(struct config *conf, const struct json_t *stored);
+bool config_tenants_differ(const struct config *before, const struct config *after);
 /* The part of steps 4 and 5 for client_attrs and publisher_properties, and the mountpoints that use them. */
 void config_attrs_resolve(struct config_build *b);
 void config_attrs_check(struct config_build *b);

@@ -156,6 +156,8 @@ struct config *config_load(const struct config_source *source, struct config_rep
         report->errors = 0; /* with earlier errors, the cluster settings are not read */
         conf = config_stored_salvage(source, b.stored, report);
     }
+    if (conf && !goes_on)
+        config_tenants_resolve(conf, b.stored);
     json_decref(b.stored);
     return conf;
 }

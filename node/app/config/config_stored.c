@@ -127,7 +127,8 @@ bool config_stored_differ(const struct config *before, const struct config *afte
                     old->is_dynamic != item->is_dynamic))
             return true;
     }
-    return maps_differ(before->incomplete_listeners, after->incomplete_listeners) ||
+    return config_tenants_differ(before, after) ||
+           maps_differ(before->incomplete_listeners, after->incomplete_listeners) ||
            maps_differ(before->setting_faults, after->setting_faults) ||
            maps_differ(before->setting_overrides, after->setting_overrides);
 }

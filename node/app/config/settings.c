@@ -110,6 +110,15 @@ static void definitions_add(struct settings *set, const struct config *conf)
             s->of->settings_fill(s->parsed, set);
 }
 
+static void tenants_add(struct settings *set, const struct config *conf)
+{
+    set->tenant_roots = conf->tenant_roots.v;
+    set->tenant_roots_n = (uint32_t)conf->tenant_roots.n;
+    set->tenant_record = conf->tenant_record;
+    set->tenant_access = conf->mqtt.all_tenants ? TENANT_ACCESS_ALL : TENANT_ACCESS_NONE;
+    set->is_tenant_access_local = config_item_is_local(config_item_find(conf, "mqtt.all_tenants"));
+}
+
 struct settings settings_of(const struct config *conf)
 {
     const struct config_mqtt *m = &conf->mqtt;
@@ -176,27 +185,8 @@ struct settings settings_of(const struct config *conf)
     };
     receive_max_add(&set, conf);
     definitions_add(&set, conf);
+    tenants_add(&set, conf);
     return set;
-}
-
-static bool method_is_shared(const struct config_listener *a, const struct config_listener *b, uint8_t step)
-{
-    if (!memchr(b->vet.step, step, b->vet.n))
-        return false;
-    if (step == VET_CERTIFICATE)
-        return bytes_eq(bytes_str(a->ssl.cacert), bytes_str(b->ssl.cacert));
-    return step != VET_PASSWORD_FILE || strcmp(a->password_file, b->password_file) == 0;
-}
-
-/* Returns true if the tenants' users of `other` can log in at l without a tenant. */
-static bool listener_bypasses(const struct config_listener *l, const struct config_listener *other)
-{
-    if (!l->enable || l->is_stopped || l->has_tenants || !other->enable || !other->has_tenants)
-        return false;
-    for (uint32_t i = 0; i < l->vet.n; i++)
-        if (method_is_shared(l, other, l->vet.step[i]))
-            return true;
-    return l->allow_anonymous && !l->is_loopback;
 }
 
 struct settings settings_of_listener(const struct config *conf, const struct config_listener *l)
@@ -214,9 +204,9 @@ struct settings settings_of_listener(const struct config *conf, const struct con
     s.client_attrs = l->client_attrs.list;
     s.publisher_properties = l->publisher_properties.list;
     s.has_tenants = l->has_tenants;
-    for (size_t i = 0; i < conf->listeners_n; i++)
-        if (listener_bypasses(l, &conf->listeners[i]))
-            s.bypassed_listener = conf->listeners[i].id;
+    s.bypassed_listener = l->bypassed_listener;
+    s.tenant_access = l->all_tenants && !l->has_tenants ? TENANT_ACCESS_ALL : TENANT_ACCESS_NONE;
+    s.is_tenant_access_local = l->is_all_tenants_local;
     s.packet_size_max = clamp32(l->max_packet_size);
     s.messages_rate_max = limit64(l->messages_rate);
     s.bytes_rate_max = limit64(l->bytes_rate);
@@ -336,6 +326,10 @@ void listener_conf_of(struct io_listener_conf *out, const struct config_listener
     };
     memcpy(&out->addr, &l->bind.u, l->bind.len);
     out->is_localhost = l->is_localhost;
+    if (bytes_str(l->ssl.certificate).n) {
+        out->tls.cert = out->tls.key = l->ssl.certificate;
+        out->tls.certfile = out->tls.keyfile = "";
+    }
 }
 
 /* key: of the body. A GET has the one that was given, or that of its dialect: that of the table is for POST.

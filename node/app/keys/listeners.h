@@ -38,6 +38,9 @@
     LKEY(k "client_attrs", STRING, RELOAD | MAP | AUTO | ACCESS | SINCE_0_4, client_attrs.text, "auto", 0, 4096, NULL, \
         "attributes that a login gives to the listener's clients; auto is mqtt.client_attrs",                \
         "Set it to {} for a listener of back ends that see all tenants.", "{site: \"${jwt.site}\"}"),        \
+    LKEY(k "all_tenants", BOOL, RELOAD | AUTO | ACCESS | SINCE_0_5, all_tenants, "auto", 0, 0, NULL,         \
+        "let the listener's clients that have no tenant use the topics of all tenants; auto is true if its own client_attrs is {}, and else mqtt.all_tenants", \
+        "Set it for a listener of back ends, and give that logins of its own.", "true"),                     \
     LKEY(k "publisher_properties", STRING, RELOAD | MAP | AUTO | ACCESS | SINCE_0_4,                         \
         publisher_properties.text, "auto", 0, 4096, NULL,                                                    \
         "user properties that Covey sets in the messages of the listener's clients; auto is mqtt.publisher_properties", \
@@ -103,6 +106,10 @@
         "4096")
 
 #define SSL_KEYS(k)                                                                                          \
+    LKEY(k "certificate", STRING, RELOAD | PEM | SECRET | SINCE_0_5, ssl.certificate, "", 0, 64 * KB, NULL,  \
+        "a certificate, its chain and its private key as one PEM text, which replace those of ssl_options",  \
+        "covey ctl listeners certificate sets it for a listener whose certificate is in a file.",            \
+        "-----BEGIN CERTIFICATE----- ..."),                                                                  \
     LKEY(k "ssl_options.certfile", PATH, RELOAD | TLS_KEY, ssl.certfile, "", 0, 0, NULL,                     \
         "PEM file with the server's certificate, followed by its chain",                                     \
         "TLS needs it. With Let's Encrypt it is fullchain.pem.", "/etc/covey/server.pem"),                   \

@@ -26,6 +26,10 @@
         "attributes that a login gives to each client, from ${username}, ${username_domain}, ${jwt.CLAIM}, ${login.NAME}, ${cert_common_name}, ${cert_organization} or ${cert_unit}; the attribute tenant gives each tenant its own topics and client ids; empty: none", \
         "Set it to use ${client_attrs.NAME} in ACLs and mountpoints. A change disconnects the clients.",     \
         "{site: \"${jwt.site}\"}"),                                                                          \
+    KEY("mqtt.all_tenants", BOOL, RELOAD | ACCESS | COPIED | SINCE_0_5, mqtt.all_tenants, "false", 0, 0, NULL, \
+        "let clients that have no tenant use the topics of all tenants, at every listener",                  \
+        "An upgrade keeps it on where 0.4.0 had tenants. Prefer all_tenants of the back ends' listener.",    \
+        "true"),                                                                                             \
     KEY("mqtt.publisher_properties", STRING, RELOAD | MAP | ACCESS | COPIED | SINCE_0_4,                     \
         mqtt.publisher_properties.text, "", 0, 4096, NULL,                                                   \
         "user properties that Covey sets in each message and will, in place of the client's own of these names, from ${username}, ${clientid}, ${peerhost}, ${cert_common_name} and ${client_attrs.NAME}; empty: none", \

@@ -63,11 +63,19 @@ bool session_attrs_are_outdated(const struct session *s)
     return s->ident->credential.has_old_attrs || (l ? attr_templates_digest(l) : 0) != s->ident->attrs_digest;
 }
 
+/* Leaders learn of all_tenants in one node's file only from a login. */
+static bool tenant_access_is_outdated(const struct settings *old, const struct settings *now)
+{
+    return now->tenant_roots_n && old->tenant_access != now->tenant_access &&
+           (now->tenant_access != TENANT_ACCESS_ALL || now->is_tenant_access_local);
+}
+
 bool listener_is_outdated(const struct settings *old, const struct settings *node)
 {
     const struct settings *now = listener_named(node, bytes_str(old->listener));
     return now && now != old &&
            (!bytes_eq(bytes_str(now->client_attrs), bytes_str(old->client_attrs)) ||
+            tenant_access_is_outdated(old, now) ||
             (now->has_tenants && !bytes_eq(bytes_str(now->mountpoint), bytes_str(old->mountpoint))) ||
             !bytes_eq(bytes_str(now->publisher_properties), bytes_str(old->publisher_properties)));
 }

@@ -30,8 +30,8 @@ const struct settings *session_listener_find(const struct session *s);
 /* Returns true if the session is offline, and its client may get other attributes at its next login. */
 bool session_attrs_are_outdated(const struct session *s);
 
-/* Returns true if a listener's client_attrs, publisher_properties or mountpoint of tenants differ between two
- * settings of a node. */
+/* Returns true if a listener's client_attrs, publisher_properties, all_tenants or mountpoint of tenants
+ * differ between two settings of a node. */
 bool listeners_attrs_differ(const struct settings *before, const struct settings *after);
 /* The same for one listener, whose clients are then disconnected. */
 bool listener_is_outdated(const struct settings *old, const struct settings *node);

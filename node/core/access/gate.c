@@ -98,7 +98,7 @@ void gate_set(struct shard *sh, struct acl *acl)
     g->is_stand_in = false;
     how_mask_set(g);
     if (!acl && (g->has_owners || g->asks.ops || g->asks_reach || sh->settings->hides_sys ||
-                 tenants_listener_find(sh->settings)))
+                 sh->settings->tenant_roots_n))
         stand_in_set(g);
     uint32_t round = (uint32_t)(g->pass >> ROUND_SHIFT) + 1;
     if (round > ROUND_MAX) {
@@ -403,21 +403,15 @@ bool gate_lets_will(struct shard *sh, struct session *s, const struct message_in
     struct verdict verdict =
         gate_judge_topic(sh, s, acl_request(ACL_PUBLISH, will->qos, will->retain), topic);
     /* The will was allowed at its CONNECT, perhaps by entries that this node does not have. */
-    if (verdict.allows || gate_is_foreign(sh, s) || (s->ident->is_partial && sh->settings->acl_by_client) ||
+    const bool has_other_acl =
+        gate_is_foreign(sh, s) || (s->ident->is_partial && sh->settings->acl_by_client);
+    if (verdict.allows || (has_other_acl && verdict.by != VERDICT_TENANT) ||
         (verdict.is_open && gate_asks_others(&sh->gate) && s->will_granted))
         return true;
     COUNT(sh, ACL_DENIED_WILL);
     struct acl_client c = gate_client(sh, s);
     refuse(sh, &c, s->ident->own, "will", topic, verdict);
     return false;
-}
-
-/* Returns true if the message would enter a tenant, or wait in a session from before the tenants. */
-static bool crosses_tenants(const struct shard *sh, const struct session *s, struct bytes topic)
-{
-    if (unlikely(s->mount != NULL) && tenant_excludes(s, topic))
-        return true;
-    return !s->conn && topic_tenant(sh->settings, topic).n && session_lacks_tenant(s);
 }
 
 /* is_granted: a server or a plugin has allowed the subscription by which it comes. */
@@ -430,7 +424,7 @@ static bool lets_reach(struct shard *sh, struct session *s, struct bytes topic, 
         verdict = gate_judge_by_last_rights(sh, s, seen);
     if (unlikely(sh->settings->backlogs.groups_n) && verdict.by != VERDICT_NO_USER)
         verdict = gate_judge_dead_letter(sh, s, seen, verdict);
-    if (crosses_tenants(sh, s, topic))
+    if (unlikely(s->mount != NULL) && topic_crosses_tenants(s, topic))
         verdict = (struct verdict){.by = VERDICT_TENANT};
     if (likely(verdict.allows) || (verdict.is_open && is_granted))
         return true;
@@ -467,8 +461,8 @@ bool gate_lets_pass(struct shard *sh, const struct publication *p, struct subscr
         bool is_whole;
         struct bytes filter = mount_off(sub->session->mount, route_filter(sub->route));
         struct verdict verdict = gate_judge_filter(sh, sub->session, ACL_SUBSCRIBE, filter, &is_whole);
-        is_whole = is_whole && !gate_has_dead_letters(sh) && !session_lacks_tenant(sub->session) &&
-                   !tenant_excludes(sub->session, route_filter(sub->route));
+        is_whole = is_whole && !gate_has_dead_letters(sh) &&
+                   !filter_may_cross_tenants(sub->session, route_filter(sub->route));
         bool all = !g->asks_reach && is_whole && (verdict.allows || (verdict.is_open && is_granted));
         sub->pass = (uint8_t)((g->pass & ~PASS_BITS) | (all ? PASS_WHOLE : PASS_BY_TOPIC));
     }

@@ -82,6 +82,8 @@ const char *gate_explain(struct shard *sh, struct session *s, enum acl_action ac
 
 /* The session is about to have this connection: its rights are looked at anew. edge: as in gate_ident. */
 void gate_on_attach(struct session *s, const struct conn *c, uint64_t edge);
+/* The session is about to lose its connection. */
+void gate_on_detach(struct session *s);
 /* Gives a session the identity that was stored. */
 void gate_ident_restore(struct session *s, const struct record_identity *r);
 /* The session of this client id whose gate_ident.reached is this one; NULL: it has another connection by now.

@@ -285,8 +285,8 @@ const char *gate_explain(struct shard *sh, struct session *s, enum acl_action ac
     if (!sh->gate.acl)
         return NULL;
     struct verdict verdict = gate_judge_topic(sh, s, action, mount_off(s->mount, topic));
-    if (verdict.allows ||
-        (action == ACL_SUBSCRIBE && (s->ident->is_partial || session_attrs_are_outdated(s))))
+    if (verdict.allows || (action == ACL_SUBSCRIBE && verdict.by != VERDICT_TENANT &&
+                           (s->ident->is_partial || session_attrs_are_outdated(s))))
         return NULL;
     if (verdict.is_open && gate_asks_others(&sh->gate) && (action == ACL_PUBLISH || s->has_granted))
         return NULL; /* a server or a plugin decides, or has decided */

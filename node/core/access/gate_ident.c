@@ -54,6 +54,7 @@ struct record_identity gate_ident_record(const struct gate_ident *i)
         .attrs = gate_ident_attrs(i),
         .mount_attrs = gate_ident_mount_attrs(i),
         .attrs_digest = i->attrs_digest,
+        .tenant_access = i->tenant_access,
         .verifier = gate_ident_verifier(i),
         .is_user_recreated = i->is_user_recreated,
         .is_user_deleted = i->is_user_deleted};

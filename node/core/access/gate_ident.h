@@ -25,6 +25,7 @@ struct gate_ident {
     bool is_user_recreated : 1;
     bool has_mount_attrs : 1;  /* the list of mount_attrs.h and a NUL follow the attributes */
     bool has_verifier : 1;     /* `text` ends with the verifier (verifier.h) and a NUL */
+    uint8_t tenant_access : 2; /* enum tenant_access, of the listener at the login */
     uint8_t review_queues : 4; /* a bit for each enum review_lane_id in which the session waits */
     uint8_t next_queues : 4;   /* the same, for those that it enters after the review that is under way */
     uint32_t attrs_digest; /* see client_attrs.h; unless it is 0, the attributes and a NUL follow the names */

@@ -49,6 +49,7 @@ static void ident_set(struct session *s, const struct record_identity *r, struct
                              .listener_n = (uint16_t)r->listener.n,
                              .login_name_n = (uint16_t)r->login_name.n,
                              .attrs_digest = r->attrs_digest,
+                             .tenant_access = tenant_access_of(r->tenant_access) & 3,
                              .has_mount_attrs = mount_attrs_n != 0,
                              .is_partial = !r->is_known,
                              .is_user_deleted = r->is_user_deleted,
@@ -87,6 +88,7 @@ static void ident_set_of_conn(struct session *s, const struct conn *c, uint64_t 
         .mount_attrs = bytes_str(mount_attrs),
         .verifier = bytes_str(is_stored ? verification_of(c)->verifier : NULL),
         .attrs_digest = attr_templates_digest(c->settings),
+        .tenant_access = c->settings->tenant_access,
         .edge = edge,
         .credential = credential_pack(c->credential),
         .login_name = bytes_str(conn_extra(c)->login_name)};
@@ -110,6 +112,13 @@ void gate_on_attach(struct session *s, const struct conn *c, uint64_t edge)
         s->subs[i]->pass = 0;
 }
 
+/* A will is judged by its client's identity, also if the ACL or the tenants have come after the login. */
+void gate_on_detach(struct session *s)
+{
+    if (s->will && !s->ident && s->shard->gate.acl)
+        ident_set_of_conn(s, s->conn, 0);
+}
+
 /* An identity that is not understood is as good as none: its messages wait until its client is there. */
 void gate_ident_restore(struct session *s, const struct record_identity *r)
 {
@@ -122,7 +131,7 @@ void gate_ident_restore(struct session *s, const struct record_identity *r)
         return;
     }
     ident_set(s, r, own);
-    if (own || r->is_user_deleted || s->has_tenant || session_lacks_tenant(s))
+    if (own || r->is_user_deleted || s->has_tenant)
         gate_owner_note(s->shard, own);
 }
 
@@ -239,6 +248,8 @@ struct verdict gate_judge_topic(struct shard *sh, struct session *s, unsigned re
     struct acl_client c = gate_client(sh, s);
     if (is_hidden(sh, s, topic))
         return (struct verdict){.by = VERDICT_HIDDEN};
+    if (session_is_barred_from(s, topic))
+        return (struct verdict){.by = VERDICT_TENANT};
     if (gate_ident_lacks_user(s->ident))
         return (struct verdict){.by = VERDICT_NO_USER};
     return s->ident->is_superuser
@@ -251,6 +262,8 @@ struct verdict gate_judge_by_last_rights(struct shard *sh, struct session *s, st
     const struct acl_client c = gate_client(sh, s);
     if (is_hidden(sh, s, topic))
         return (struct verdict){.by = VERDICT_HIDDEN};
+    if (session_is_barred_from(s, topic))
+        return (struct verdict){.by = VERDICT_TENANT};
     return s->ident->is_superuser
                ? of_superuser
                : gate_rules_on_topic(rules_in_force(sh), &c, s->ident->own, ACL_SUBSCRIBE, topic);
@@ -273,6 +286,8 @@ struct verdict gate_judge_filter(struct shard *sh, struct session *s, unsigned r
     *is_whole = true;
     if (is_hidden(sh, s, filter))
         return (struct verdict){.by = VERDICT_HIDDEN};
+    if (session_is_barred_from(s, filter))
+        return (struct verdict){.by = VERDICT_TENANT};
     if (gate_ident_lacks_user(s->ident))
         return (struct verdict){.by = VERDICT_NO_USER};
     return s->ident->is_superuser
@@ -332,7 +347,7 @@ struct verdict gate_judge_dead_letter(struct shard *sh, struct session *s, struc
                 memcmp(topic.p + at, prefix.p, prefix.n) != 0)
                 continue;
             const struct verdict of_job = judge_without(sh, s, topic, at, prefix.n + 1);
-            if (denies_before(of_job, of_topic))
+            if (of_job.by == VERDICT_TENANT || denies_before(of_job, of_topic))
                 return of_job;
         }
     }
@@ -360,9 +375,12 @@ struct verdict gate_judge_will(const struct conn *c, struct bytes client_id, str
     uint8_t address[ACL_ADDRESS_N];
     if (conn_extra(c)->acl)
         gate_owner_note(sh, conn_extra(c)->acl);
+    topic = delayed_topic(topic, own_time_clock(sh));
+    /* The client has no mountpoint yet. A will that gets one is judged when it is published. */
+    if (!bytes_str(c->settings->mountpoint).n && listener_is_barred_from(sh->settings, c->settings, topic))
+        return (struct verdict){.by = VERDICT_TENANT};
     if (!sh->gate.acl || c->is_superuser)
         return of_superuser;
     struct acl_client who = gate_client_of_connect(c, client_id, username, address);
-    return gate_rules_on_topic(rules_in_force(sh), &who, conn_extra(c)->acl, request,
-                               delayed_topic(topic, own_time_clock(sh)));
+    return gate_rules_on_topic(rules_in_force(sh), &who, conn_extra(c)->acl, request, topic);
 }

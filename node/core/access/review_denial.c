@@ -81,7 +81,8 @@ static bool denial_hold(struct conn *c)
 /* Where no entry matches, a server or a plugin may still allow it. */
 static bool is_denial(const struct shard *sh, struct verdict v)
 {
-    return !v.allows && v.by != VERDICT_HIDDEN && !(v.is_open && gate_asks_others(&sh->gate));
+    return !v.allows && v.by != VERDICT_HIDDEN && v.by != VERDICT_TENANT &&
+           !(v.is_open && gate_asks_others(&sh->gate));
 }
 
 bool review_holds_publish(struct conn *c, const struct publish *p, const struct match *match)

@@ -2,18 +2,14 @@
 #include "node/core/access/tenant.h"
 
 #include "node/core/access/client_attrs.h"
+#include "node/core/access/gate_ident.h"
 #include "node/core/publication_tenant.h"
 #include "node/core/session/session.h"
+#include "node/core/shard_i.h"
 
 struct bytes conn_tenant(const struct conn *c)
 {
     return attrs_tenant(conn_attrs(c));
-}
-
-bool session_lacks_tenant(const struct session *s)
-{
-    const struct settings *listener = session_tenant(s).n ? NULL : session_listener_find(s);
-    return listener && listener->has_tenants;
 }
 
 bool tenant_excludes(const struct session *s, struct bytes topic)
@@ -30,16 +26,103 @@ const struct settings *tenants_listener_find(const struct settings *node)
     return NULL;
 }
 
+/* Returns the level after `root`, if more levels follow it. n is 0 if there is none. */
+static struct bytes level_after(struct bytes root, struct bytes topic)
+{
+    const uint8_t *end = topic.n > root.n && bytes_starts(topic, root) && topic.p[root.n] != '$'
+                             ? memchr(topic.p + root.n, '/', topic.n - root.n)
+                             : NULL;
+    return end ? bytes_of(topic.p + root.n, (size_t)(end - topic.p) - root.n) : bytes_of(NULL, 0);
+}
+
 struct bytes topic_tenant(const struct settings *node, struct bytes topic)
 {
-    for (uint32_t i = 0; i < node->listeners_n; i++) {
-        if (!node->listeners[i].has_tenants)
-            continue;
-        const struct bytes root = mount_tenants_root(node->listeners[i].mountpoint);
-        const uint8_t *end =
-            bytes_starts(topic, root) ? memchr(topic.p + root.n, '/', topic.n - root.n) : NULL;
-        if (end)
-            return bytes_of(topic.p + root.n, (size_t)(end - topic.p) - root.n);
+    struct bytes tenant = {0};
+    for (uint32_t i = 0; !tenant.n && i < node->tenant_roots_n; i++)
+        tenant = level_after(bytes_str(node->tenant_roots[i]), topic);
+    return tenant;
+}
+
+/* ---- clients without a tenant ---- */
+
+/* A mountpoint ends with a slash, so a tenant's name is either in it or in the topic. */
+static bool mounted_topic_has_tenant(const struct settings *node, struct bytes mount, struct bytes topic)
+{
+    if (topic.n && topic.p[0] == '$') /* it gets no mountpoint */
+        return false;
+    for (uint32_t i = 0; i < node->tenant_roots_n; i++) {
+        const struct bytes root = bytes_str(node->tenant_roots[i]);
+        if (bytes_starts(root, mount) ? level_after(bytes_of(root.p + mount.n, root.n - mount.n), topic).n
+                                      : level_after(root, mount).n)
+            return true;
     }
-    return bytes_of(NULL, 0);
+    return false;
+}
+
+/* The session's own login decides, since the leader's listener of that name may serve other clients. A
+ * listener that has become one for back ends counts at once, if this node knows that it is the session's. */
+static bool session_is_barred(const struct session *s)
+{
+    if (s->has_tenant || s->ident->tenant_access == TENANT_ACCESS_ALL)
+        return false;
+    const struct settings *listener = session_listener_find(s);
+    if (s->ident->tenant_access == TENANT_ACCESS_UNKNOWN)
+        return !s->conn && !s->awaits_edge && listener && listener->tenant_access == TENANT_ACCESS_NONE;
+    if (!listener)
+        listener = s->shard->settings;
+    return listener->tenant_access != TENANT_ACCESS_ALL ||
+           (listener->is_tenant_access_local && s->partition && !s->is_proxy);
+}
+
+bool listener_is_barred_from(const struct settings *node, const struct settings *listener, struct bytes topic)
+{
+    return !listener->has_tenants && listener->tenant_access == TENANT_ACCESS_NONE &&
+           topic_tenant(node, topic).n;
+}
+
+bool session_is_barred_from(const struct session *s, struct bytes topic)
+{
+    return !s->has_tenant && mounted_topic_has_tenant(s->shard->settings, mount_prefix(s->mount), topic) &&
+           session_is_barred(s);
+}
+
+bool topic_crosses_tenants(const struct session *s, struct bytes topic)
+{
+    return tenant_excludes(s, topic) ||
+           (!s->has_tenant && topic_tenant(s->shard->settings, topic).n && session_is_barred(s));
+}
+
+bool filter_may_cross_tenants(const struct session *s, struct bytes filter)
+{
+    const struct settings *node = s->shard->settings;
+    struct bytes fixed = bytes_of(filter.p, 0);
+    while (fixed.n < filter.n && filter.p[fixed.n] != '+' && filter.p[fixed.n] != '#')
+        fixed.n++;
+    for (uint32_t i = 0; i < node->tenant_roots_n; i++) {
+        const struct bytes root = bytes_str(node->tenant_roots[i]);
+        if ((bytes_starts(fixed, root) || bytes_starts(root, fixed)) && session_is_barred(s))
+            return true;
+    }
+    return tenant_excludes(s, filter);
+}
+
+/* ---- changes of the settings ---- */
+
+static bool tenant_access_differs(const struct settings *a, const struct settings *b)
+{
+    return !b || a->tenant_access != b->tenant_access ||
+           a->is_tenant_access_local != b->is_tenant_access_local;
+}
+
+bool tenant_settings_differ(const struct settings *before, const struct settings *after)
+{
+    if (!before->tenant_roots_n || before->tenant_roots_n != after->tenant_roots_n)
+        return before->tenant_roots_n != after->tenant_roots_n;
+    bool differs = before->listeners_n != after->listeners_n || tenant_access_differs(before, after);
+    for (uint32_t i = 0; i < before->tenant_roots_n; i++)
+        differs |= strcmp(before->tenant_roots[i], after->tenant_roots[i]) != 0;
+    for (uint32_t i = 0; i < before->listeners_n; i++)
+        differs |= tenant_access_differs(&before->listeners[i],
+                                         listener_named(after, bytes_str(before->listeners[i].listener)));
+    return differs;
 }

@@ -13,14 +13,28 @@ struct settings;
 
 /* n is 0 before the login, and for a client without a tenant. */
 struct bytes conn_tenant(const struct conn *c);
-/* Returns true if the session has no tenant, and its listener has got tenants since the last login. */
-bool session_lacks_tenant(const struct session *s);
 /* Returns true if the session is a tenant's, and the whole topic or filter is not inside its mountpoint. */
 bool tenant_excludes(const struct session *s, struct bytes topic);
 
 /* Returns the first listener of a node's settings that has tenants, or NULL. */
 const struct settings *tenants_listener_find(const struct settings *node);
-/* Returns the tenant to which the node's listeners give a whole topic, as a view of it. n is 0 for none. */
+/* Returns the tenant to which the cluster's listeners give a whole topic, as a view of it. n is 0 for none.
+ */
 struct bytes topic_tenant(const struct settings *node, struct bytes topic);
+
+/* ---- a client without a tenant is barred from all tenants' topics, unless it is a back end ---- */
+
+/* Returns true if the listener's clients may not use the whole topic. */
+bool listener_is_barred_from(const struct settings *node, const struct settings *listener,
+                             struct bytes topic);
+/* As above, for a session with an identity, and a topic or filter as its client has it. */
+bool session_is_barred_from(const struct session *s, struct bytes topic);
+/* Returns true if a message with this whole topic would enter or leave a tenant by reaching the session. */
+bool topic_crosses_tenants(const struct session *s, struct bytes topic);
+/* Returns false only if no topic of the whole filter crosses tenants. */
+bool filter_may_cross_tenants(const struct session *s, struct bytes filter);
+
+/* Returns true if the two settings of a node may bar different sessions or topics. */
+bool tenant_settings_differ(const struct settings *before, const struct settings *after);
 
 #endif

@@ -259,6 +259,7 @@ static void session_unlink(struct session *s)
 {
     s->shard->clients_n -= !s->conn->is_tunnel;
     struct conn *c = s->conn;
+    gate_on_detach(s);
     s->conn = NULL;
     s->shard->online_n--;
     members_set(s, SUBS_OFFLINE);

@@ -72,6 +72,8 @@ static struct bytes listener_pack(const struct settings *set, const char *node)
     m.has_port = set->port != 0;
     m.port = set->port;
     m.has_is_receive_max_soft = m.is_receive_max_soft = set->is_receive_max_soft;
+    m.has_tenant_access = set->tenant_access != TENANT_ACCESS_UNKNOWN;
+    m.tenant_access = set->tenant_access;
     m.n_values = array_len(values);
     m.values = values;
     return proto_pack(&m.base);
@@ -233,6 +235,7 @@ static bool settings_read(struct settings *set, const Covey__Tunnel__Listener *m
                              .mountpoint = m->mountpoint,
                              .client_attrs = m->client_attrs,
                              .has_tenants = attrs_tenant(bytes_str(m->client_attrs)).n != 0,
+                             .tenant_access = tenant_access_of(m->tenant_access),
                              .publisher_properties = m->publisher_properties,
                              .response_info = m->response_info,
                              .is_receive_max_soft = m->is_receive_max_soft != 0,
