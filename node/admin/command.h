@@ -133,6 +133,7 @@ enum command_flags {
     COMMAND_ADMIN_PASSWORD = 2048,  /* the command line asks for its second value, and sends the hash */
     COMMAND_DEVICE_PASSWORD = 4096, /* likewise, with the hash parameters of devices */
     COMMAND_WARNS_PERSON = 8192,    /* only a terminal gets the lines of `warning` */
+    COMMAND_SENDS_PEM = 1 << 15,    /* the command line reads its PEM files, and sends their texts */
     COMMAND_PASSWORDS = COMMAND_ADMIN_PASSWORD | COMMAND_DEVICE_PASSWORD,
     COMMAND_FINDS_CLIENT = COMMAND_FINDS | COMMAND_CLIENT,
     COMMAND_ROWS = COMMAND_NODES | COMMAND_JSON,

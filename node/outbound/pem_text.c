@@ -75,6 +75,22 @@ EVP_PKEY *pem_text_key_read(const char *text)
     return key;
 }
 
+char *pem_text_bundle(const char *chain, const char *key)
+{
+    EVP_PKEY *parsed = pem_text_key_read(key);
+    BIO *bio = BIO_new(BIO_s_mem());
+    char *tidy = pem_text_tidy(chain), *written;
+    CHECK(parsed && bio);
+    PEM_write_bio_PrivateKey(bio, parsed, NULL, NULL, 0, NULL, NULL);
+    BIO_puts(bio, tidy);
+    const long n = BIO_get_mem_data(bio, &written);
+    char *bundle = mem_dup(written, (size_t)n);
+    free(tidy);
+    BIO_free(bio);
+    EVP_PKEY_free(parsed);
+    return bundle;
+}
+
 const char *pem_text_key_use(SSL_CTX *ctx, const char *text)
 {
     EVP_PKEY *key = pem_text_key_read(text);

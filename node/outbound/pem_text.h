@@ -15,6 +15,10 @@ char *pem_text_tidy(const char *text);
 /* Returns the first private key, which the caller frees, or NULL. */
 EVP_PKEY *pem_text_key_read(const char *text);
 
+/* Returns the first private key of `key`, followed by `chain`, as one text from malloc(). There has to be
+ * one. */
+char *pem_text_bundle(const char *chain, const char *key);
+
 /* The first certificate is the context's own, and the others are its chain. */
 const char *pem_text_chain_use(SSL_CTX *ctx, const char *text);
 /* After the chain. */

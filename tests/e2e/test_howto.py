@@ -104,17 +104,12 @@ class HowTo(Case):
         """The script that certbot calls, with certificates of an authority of our own, while the node runs."""
         found = recipes("guide/listeners-and-tls.md")
         hook, = found["Use a Let's Encrypt certificate"]
-        settings = [b for b in found["Keep a listener in the file"] if b[0] == "yaml"]
-        user = "echo 'anna:correct horse' | covey passwd create --file /etc/covey/users --batch"
-        with open(os.path.join(self.bin, "chown"), "w", encoding="ascii", opener=lambda p, f: os.open(p, f, 0o755)) as file:
-            file.write("#!/bin/sh\n")      # the package makes the user covey
-        issue = f"""{harness.ROOT}/deploy/make-certs --force --days %d $L
+        issue = f"""{harness.ROOT}/deploy/make-certs --force --days 90 $L
 cat $L/server.pem $L/ca.pem >$L/fullchain.pem; cp $L/server.key $L/privkey.pem"""
         serial = "openssl s_client -connect 127.0.0.1:8883 </dev/null 2>/dev/null | openssl x509 -noout -serial"
         done = self.type_in("\n".join([
-            "export L=$(mktemp -d) RENEWED_LINEAGE; RENEWED_LINEAGE=$L", issue % 80, hook[1], "/etc/covey/renewed", user,
-            script(settings),
-            f"first=$({serial})", issue % 90, "/etc/covey/renewed", f"second=$({serial})", "rm -r $L",
+            "export L=$(mktemp -d) RENEWED_LINEAGE; RENEWED_LINEAGE=$L", script(found["Keep a listener in the file"]), hook[1],
+            f"first=$({serial})", issue, "/etc/covey/renewed", f"second=$({serial})", "rm -r $L",
             '[ -n "$first" ] && [ -n "$second" ] && [ "$first" != "$second" ]']))
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 

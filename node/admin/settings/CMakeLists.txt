@@ -4,6 +4,7 @@ covey_module(NAME node_admin_settings SOURCES
   cost_count.c
   drift.c
   list_text.c
+  listener_certificate.c
   module.c
   section_cost.c
   setting_binding.c

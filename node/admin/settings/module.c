@@ -18,8 +18,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-extern const struct api_route api_routes_settings[], api_routes_drift[];
-extern const struct command commands_settings[];
+extern const struct api_route api_routes_settings[], api_routes_drift[], api_routes_certificate[];
+extern const struct command commands_settings[], commands_certificate[];
 extern const struct admin_module settings_module;
 
 struct settings_state {
@@ -128,8 +128,8 @@ static void settings_module_free(struct admin_env *env)
 }
 
 const struct admin_module settings_module = {
-    .routes = {api_routes_settings, api_routes_drift},
-    .commands = {commands_settings},
+    .routes = {api_routes_settings, api_routes_drift, api_routes_certificate},
+    .commands = {commands_settings, commands_certificate},
     .help_groups = {[HELP_CONFIGURATION] = "config"},
     .listings = setting_listings,
     .alarms = {drift_alarms, setting_alarms, incomplete_alarms},

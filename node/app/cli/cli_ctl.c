@@ -13,6 +13,8 @@
 #include "node/app/cli/ctl_overview.h"
 #include "node/app/cli/ctl_rows.h"
 #include "node/app/cli/terminal.h"
+#include "node/file/filetext.h"
+#include "node/io/tls/pem.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -144,7 +146,28 @@ static int misuse_run(const struct config *conf, const struct ctl_line *line, bo
 struct replaced_values {
     char files[GRAMMAR_VALUES_MAX][PATH_MAX];
     struct cli_admins password;
+    struct filetext texts[GRAMMAR_VALUES_MAX];
 };
+
+/* The node may lack the right to read these files, which certbot keeps for root. False: said. */
+static bool pem_files_read(struct ctl_line *line, struct replaced_values *out)
+{
+    for (uint32_t i = 0; i < line->args.values_n; i++) {
+        const char *file = line->args.values[i];
+        struct pem_fault fault;
+        if (!line->grammar.values[i].is_file)
+            continue;
+        filetext_fini(&out->texts[i]);
+        const enum err e = filetext_read(&out->texts[i], file, CTL_REQUEST_BYTES_MAX / 2);
+        if (e != OK ||
+            (!strstr(out->texts[i].p, "-----BEGIN ") && pem_explain(&fault, file, PEM_CERTIFICATE))) {
+            fprintf(stderr, "covey ctl: %s: %s\n", file, e != OK ? filetext_why(e) : fault.text);
+            return false;
+        }
+        line->args.values[i] = out->texts[i].p;
+    }
+    return true;
+}
 
 /* The node works in another folder, so it gets absolute paths; and it gets passwords as hashes. Returns what
  * is wrong, or NULL. */
@@ -204,6 +227,8 @@ static int parsed_line_run(const struct config *conf, struct ctl_line *line, boo
     int status = 1;
     line->args.is_dry_run &= command_changes(line->command);
     const char *fault = is_console ? NULL : values_replace(conf, line, &replaced);
+    if (!fault && line->command->flags & COMMAND_SENDS_PEM && !pem_files_read(line, &replaced))
+        return 1;
     if (!fault && !ctl_line_write(line) && !line->listing && !line->command->local)
         fault = "the node would take one of these values for an option";
     if (fault) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/config/config_build.h"
 
+#include "node/app/config/config_section.h"
 #include "node/app/config/config_stored.h"
 #include "node/app/config/settings.h"
 #include "node/core/mount.h"
@@ -50,6 +51,22 @@ static void ssl_texts_check(struct config_build *b, size_t at)
     free(held.ciphersuites);
 }
 
+/* The key `certificate` is checked without the listener's files, which not every caller may read. */
+static void certificate_check(struct config_build *b, size_t at)
+{
+    const struct config_item *item = config_build_listener_item(b, at, "certificate");
+    const struct config_item *replaced = config_build_listener_item(b, at, "ssl_options.cert");
+    const char *text = b->conf->listeners[at].ssl.certificate;
+    struct file_fault fault;
+    if (!*text)
+        return;
+    const enum certs_verdict verdict = certs_judge(&(struct io_tls_conf){.cert = text, .key = text}, &fault);
+    if (verdict == CERTS_UNUSABLE || (verdict == CERTS_OUT_OF_DATE && config_build_tries(b, item->path)))
+        config_build_note(b, CONFIG_ERROR, item, fault.text);
+    if (replaced->origin == CONFIG_FROM_CLUSTER)
+        config_section_override(b, replaced->path, item->path);
+}
+
 static void ssl_check(struct config_build *b, size_t at)
 {
     const struct config_listener *l = &b->conf->listeners[at];
@@ -86,6 +103,7 @@ static void ssl_check(struct config_build *b, size_t at)
     if (l->ssl.verify == VERIFY_NONE && l->ssl.fail_if_no_peer_cert)
         config_stored_need(b, config_build_listener_item(b, at, "ssl_options.fail_if_no_peer_cert"),
                            "needs ssl_options.verify verify_peer");
+    certificate_check(b, at);
     ssl_texts_check(b, at);
 }
 
