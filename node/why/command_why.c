@@ -137,12 +137,14 @@ static void put_event(struct text *out, const json_t *e)
 enum events_part { EVENTS_OWN, EVENTS_OF_LINKS };
 
 /* Returns false if there is none of this part. */
-static bool put_events(struct text *out, const json_t *events, enum events_part part)
+static bool put_events(struct text *out, const json_t *answer, enum events_part part)
 {
+    const json_t *events = json_object_get(answer, "events");
     bool has_any = false;
     for (size_t i = 0; i < json_array_size(events); i++) {
         const json_t *e = json_array_get(events, i);
-        if (why_event_is_of_link(e) != (part == EVENTS_OF_LINKS))
+        if (why_event_is_of_link(e) != (part == EVENTS_OF_LINKS) ||
+            (part == EVENTS_OF_LINKS && why_link_event_is_old(answer, e)))
             continue;
         if (!has_any)
             text_add(out, part == EVENTS_OWN ? "What happened:\n" : "Links between nodes:\n");
@@ -155,7 +157,6 @@ static bool put_events(struct text *out, const json_t *events, enum events_part 
 static void put_answer(struct call *c, const json_t *answer)
 {
     struct text *out = &c->out;
-    const json_t *events = json_object_get(answer, "events");
     const char *watched = json_str(answer, "watched_since"), *since = json_str(answer, "complete_since");
     if (call_has(c, "--json")) {
         json_line_put(out, json_incref((json_t *)(uintptr_t)answer));
@@ -166,10 +167,10 @@ static void put_answer(struct call *c, const json_t *answer)
     text_add(out, "\n");
     put_findings(out, json_object_get(answer, "findings"));
     put_subscriptions(out, json_object_get(answer, "subscriptions"));
-    if (!put_events(out, events, EVENTS_OWN))
+    if (!put_events(out, answer, EVENTS_OWN))
         text_add(out, "The journal has nothing about it.\n");
     if (json_str(answer, "topic")) /* a link may have lost its messages */
-        put_events(out, events, EVENTS_OF_LINKS);
+        put_events(out, answer, EVENTS_OF_LINKS);
     if (since)
         text_printf(out, "Older than %s is not complete.\n", since);
     put(out, answer, "recorded");

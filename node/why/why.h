@@ -37,5 +37,8 @@ json_t *why_answer(const struct why_query *q, const json_t *parts, const json_t 
 void why_judge(json_t *answer);
 /* Returns true if an event of an answer is about a link between nodes. */
 bool why_event_is_of_link(const json_t *event);
+/* Returns true if the answer is about a client, and the link of this event was up again before the client was
+ * first seen. */
+bool why_link_event_is_old(const json_t *answer, const json_t *event);
 
 #endif

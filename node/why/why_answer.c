@@ -30,6 +30,38 @@ bool why_event_is_of_link(const json_t *event)
                                                    : strcmp(what, "node_given_up") == 0);
 }
 
+/* Returns the earliest time that the answer has of its client, or NULL. */
+static const char *client_first_seen(const json_t *answer)
+{
+    const json_t *events = json_object_get(answer, "events");
+    const char *first = json_str(json_object_get(answer, "client"), "since");
+    for (size_t i = 0; i < json_array_size(events); i++) {
+        const json_t *e = json_array_get(events, i);
+        const char *at = json_str(e, json_str(e, "first_at") ? "first_at" : "at");
+        if (at && !why_event_is_of_link(e) && (!first || strcmp(at, first) < 0))
+            first = at;
+    }
+    return first;
+}
+
+bool why_link_event_is_old(const json_t *answer, const json_t *event)
+{
+    const json_t *events = json_object_get(answer, "events");
+    const char *first = client_first_seen(answer);
+    bool is_reached = false;
+    if (!json_str(answer, "clientid") || json_array_size(json_object_get(answer, "missing")))
+        return false;
+    for (size_t i = 0; i < json_array_size(events); i++) {
+        const json_t *e = json_array_get(events, i);
+        is_reached |= e == event;
+        if (is_reached && bytes_eq(json_bytes(e, "event"), bytes_str("link_up")) && json_str(e, "at") &&
+            bytes_eq(json_bytes(e, "node"), json_bytes(event, "node")) &&
+            json_equal(json_object_get(e, "nodes"), json_object_get(event, "nodes")))
+            return !first || strcmp(json_str(e, "at"), first) < 0;
+    }
+    return false;
+}
+
 /* The latest of all nodes, in their order. */
 static json_t *events_join(const json_t *all, uint32_t max)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/kit/when.h"
+#include "node/why/why.h"
 #include "node/why/why_i.h"
 #include "proto/topic/topic.h"
 #include "node/core/conn.h"
@@ -301,7 +302,7 @@ static void of_way(struct why_case *w, const json_t *e)
     const char *peer = json_string_value(json_array_get(json_object_get(e, "nodes"), 0));
     struct way way = way_of(w, node, peer);
     const json_t *cause = way.gave ? way.gave : way.down ? way.down : way.was;
-    if (way.last != e || !cause)
+    if (way.last != e || !cause || why_link_event_is_old(w->answer, cause))
         return;
     bool is_up = !way.gave && !way.down;
     const json_t *when = is_up ? way.back : cause;

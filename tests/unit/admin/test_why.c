@@ -158,6 +158,11 @@ static void links_between_nodes(void **state)
     found("{" OF_T "{},'events':[" LINK("link_down", "n2", "n1", T1) "," LINK(
               "node_given_up", "n2", "n1", T2) "," LINK("link_up", "n2", "n1", T3) "]}",
           "note LINK_WAS_DOWN;");
+    /* A break concerns a client only if it had not ended when the client came. */
+#define BREAK "'events':[" LINK("link_down", "n2", "n1", T1) "," LINK("link_up", "n2", "n1", T2) "]}"
+    found("{" OF_C ",'client':{" ONLINE ",'expiry_interval':9}," BREAK, "note LINK_WAS_DOWN;");
+    found("{" OF_C ",'client':{" ONLINE ",'expiry_interval':9,'since':'" T3 "'}," BREAK, "");
+    found("{" OF_C "," BREAK, "");
     /* Links to other nodes than the client's are of no interest. */
     found("{" OF_BOTH ",'client':{" ONLINE ",'expiry_interval':9}," SUB1
           ",'events':[" LINK("link_down", "n1", "n2", T1) "," LINK("link_down", "n2", "n1", T1) "]}",
