@@ -137,7 +137,9 @@ const char *config_suggest(const char *path, struct config_arena *arena)
                 break;
             most = d - 1;
         }
-        if (!elsewhere && strcmp(last_part(pattern), last) == 0)
+        const bool is_likelier =
+            !elsewhere || (parts == 1 && strchr(elsewhere, '<') && strncmp(pattern, "mqtt.", 5) == 0);
+        if (is_likelier && strcmp(last_part(pattern), last) == 0)
             elsewhere = pattern;
     }
     if (*best)

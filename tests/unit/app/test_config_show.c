@@ -259,6 +259,7 @@ static void near_keys_are_suggested(void **state)
         {"storage.sync_interval_ms", "storage.sync_interval"},
         {"certfile", "listeners.ssl.<name>.ssl_options.certfile"},
         {"max_inflight", "mqtt.max_inflight"},
+        {"max_packet_size", "mqtt.max_packet_size"},
         {"x", NULL},
         {"", NULL},
     };
