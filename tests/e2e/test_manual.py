@@ -126,7 +126,8 @@ class Completion(Case):
         self.offers((["config", "explain", "mqtt.max_inf"], ["mqtt.max_inflight"]))
 
     def test_options(self):
-        self.offers((["start", "--w"], ["--wait"]))
+        self.offers((["start", "--w"], ["--wait"]), (["ctl", "ban", "add", "clientid", "c", "--r"], ["--reason"]),
+                    (["ctl", "rules", "delete", "--d"], ["--dry-run"]), (["ctl", "ping", "--y"], []))
 
     def test_every_command_of_ctl(self):
         node = self.node()

@@ -78,6 +78,25 @@ static void each_of_ctl(struct words *w)
     }
 }
 
+/* Writes a line for each command of ctl that has options: its name and each option, between the given texts.
+ */
+static void ctl_options_put(FILE *out, const char *start, const char *middle, const char *dashes,
+                            const char *end)
+{
+    const struct command *m;
+    for (size_t i = 0; (m = command_at(i)); i++) {
+        char name[COMMAND_NAME_MAX];
+        struct grammar g;
+        command_typed_grammar(&g, m);
+        if (!g.options_n || command_has_name_of(m + 1, m))
+            continue;
+        fprintf(out, "%sctl %s%s", start, command_name(name, m), middle);
+        for (uint32_t k = 0; k < g.options_n; k++)
+            fprintf(out, " %s%s", dashes, g.options[k].name + strlen("--"));
+        fputs(end, out);
+    }
+}
+
 static void each(struct words *w)
 {
     for (size_t i = 0; i < cli_commands_n; i++)
@@ -138,7 +157,10 @@ static void bash_put(FILE *out)
           "        start | restart) words+=\" --wait\" ;;\n"
           "        restore*) words+=\" --pause-expiry\" ;;\n"
           "        passwd*) words+=\" --file --scram --iterations --batch\" ;;\n"
-          "        esac ;;\n"
+          "        esac\n",
+          out);
+    ctl_options_put(out, "        [[ \"$path \" == \"", " \"* ]] && words+=\"", "--", "\"\n");
+    fputs("        ;;\n"
           "    esac\n"
           "    mapfile -t COMPREPLY < <(compgen -W \"$words\" -- \"$cur\")\n"
           "}\n"
@@ -204,7 +226,10 @@ static void zsh_put(FILE *out)
           "        (start | restart) choices+=(--wait) ;;\n"
           "        (restore*) choices+=(--pause-expiry) ;;\n"
           "        (passwd*) choices+=(--file --scram --iterations --batch) ;;\n"
-          "        esac ;;\n"
+          "        esac\n",
+          out);
+    ctl_options_put(out, "        [[ \"$typed \" == \"", " \"* ]] && choices+=(", "--", ")\n");
+    fputs("        ;;\n"
           "    esac\n"
           "    _describe word choices\n"
           "}\n"
@@ -243,7 +268,7 @@ static void fish_put(FILE *out)
         "                set -a typed $word\n"
         "        end\n"
         "    end\n"
-        "    test \"$typed\" = \"$argv[1]\"\n"
+        "    string match -q -- \"$argv[1] $argv[2]\" \"$typed \"\n"
         "end\n"
         "complete -c covey -f\n"
         "complete -c covey -s c -l config -r -F -d 'Configuration file'\n"
@@ -256,6 +281,7 @@ static void fish_put(FILE *out)
         "string replace -r \": .*\" \"\")'\n",
         out);
     each(&w);
+    ctl_options_put(out, "complete -c covey -n '__covey_at \"", "\" \"*\"'", "-l ", "\n");
 }
 
 /* --------------------------------------------------------------------------------------------------- */

@@ -103,11 +103,12 @@ static bool preview_print(const struct config *conf, const struct ctl_line *line
 {
     char *text = NULL;
     int status = 1;
-    const bool has_cost =
-        node_has_dry_run(conf, line) &&
-        cli_ctl_text(conf, line->words, line->words_n + 1, &text, &status) == OK && !status &&
-        (line->command->flags & COMMAND_COSTS ? strstr(text, SETTING_COST) || strstr(text, "Not known: ")
-                                              : *text);
+    const bool has_cost = node_has_dry_run(conf, line) &&
+                          cli_ctl_text(conf, line->words, line->words_n + 1, &text, &status) == OK &&
+                          !status &&
+                          (line->command->flags & COMMAND_COSTS
+                               ? strstr(text, SETTING_COST) || strstr(text, SETTING_COST_UNKNOWN)
+                               : *text);
     if (has_cost)
         fputs(text, stderr);
     free(text);

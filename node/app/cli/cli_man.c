@@ -123,7 +123,8 @@ static void ctl_put(FILE *out)
           ".SH DESCRIPTION\n"
           "Talks to the node over its socket (node.ctl_socket of \\fBcovey.yaml\\fR(5)), which only root and "
           "the node's user may use. The exit status is 0 when the node has done it. The node logs each "
-          "change.\n"
+          "change. Every command takes \\-\\-help and \\-\\-dry\\-run, and every change takes \\-\\-yes. All "
+          "words after \\-\\- are values.\n"
           ".SH COMMANDS\n",
           out);
     for (size_t i = 0; (m = command_at(i)); i++) {
@@ -133,7 +134,7 @@ static void ctl_put(FILE *out)
         fputs("\\fR", out);
         if (m->args[0])
             line_put(out, " ", m->args, "");
-        line_put(out, "\n", m->help, "\n");
+        line_put(out, "\n", m->help, m->question ? ". Asks first at a terminal\n" : "\n");
     }
     fputs(".SH SEE ALSO\n\\fBcovey\\fR(1), \\fBcovey.yaml\\fR(5)\n", out);
 }

@@ -54,6 +54,8 @@ static void answer_line_print(struct answer_filter *f)
             fputs(text, stderr);
     } else if (f->done.n && strcmp(text, "ok\n") == 0) {
         done_print(f);
+    } else if (command_changes(f->command)) {
+        terminal_counts_write(terminal_answers(), f->is_terminal, bytes_str(text));
     } else {
         fputs(text, terminal_answers());
     }

@@ -57,7 +57,8 @@ bool ctl_line_write(struct ctl_line *l)
     l->words[l->words_n] = "--dry-run";
     command_arguments_parse(&read, l->command, l->words, l->words_n);
     return read.fault ||
-           (command_find(l->words, l->words_n) == l->command && read.values_n == l->args.values_n);
+           (command_find(l->words, l->words_n) == l->command && read.values_n == l->args.values_n &&
+            memcmp(read.values, l->args.values, read.values_n * sizeof *read.values) == 0);
 }
 
 bool ctl_line_describe(struct text *out, const struct ctl_line *l, enum ctl_tense tense)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/progress.h"
 
+#include "node/app/cli/terminal.h"
 #include "proto/base/clock.h"
 
 #include <unistd.h>
@@ -39,6 +40,6 @@ void progress_summary(FILE *out, const char *verb, uint64_t bytes, const struct 
     char start[64];
     snprintf(start, sizeof start, "%s %.1f MB", verb, (double)bytes / 1e6);
     transfer_counts_put(&line, start, counts);
-    fwrite(line.p, 1, line.n, out);
+    terminal_counts_write(out, isatty(fileno(out)), bytes_of(line.p, line.n));
     text_fini(&line);
 }

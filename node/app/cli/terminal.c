@@ -64,6 +64,48 @@ FILE *terminal_answers(void)
     return answers;
 }
 
+/* Writes the singular of a count such as " 1 sessions" at the start of the text. Returns how much it has
+ * read. */
+static size_t singular_write(FILE *out, struct bytes text)
+{
+    static const char *const nouns[] = {"session",
+                                        "subscription",
+                                        "message",
+                                        "queued message",
+                                        "retained message",
+                                        "delayed message",
+                                        "ban",
+                                        "user",
+                                        "API key",
+                                        "rule",
+                                        "connector",
+                                        "action",
+                                        "waiting request",
+                                        "source",
+                                        "cluster setting",
+                                        "client"};
+    for (size_t i = 0; i < array_len(nouns); i++) {
+        char plural[32];
+        const size_t n = (size_t)snprintf(plural, sizeof plural, " 1 %ss", nouns[i]);
+        if (bytes_starts(text, bytes_of(plural, n)) && !bytes_starts(text, bytes_str(" 1 users and"))) {
+            fwrite(plural, 1, n - 1, out);
+            return n;
+        }
+    }
+    return 0;
+}
+
+void terminal_counts_write(FILE *out, bool is_terminal, struct bytes text)
+{
+    for (size_t at = 0; at < text.n;) {
+        const size_t n =
+            is_terminal && text.p[at] == ' ' ? singular_write(out, bytes_of(text.p + at, text.n - at)) : 0;
+        if (!n)
+            fputc(text.p[at], out);
+        at += n ? n : 1;
+    }
+}
+
 static size_t terminal_columns(size_t if_unknown)
 {
     struct winsize size;

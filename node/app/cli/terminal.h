@@ -12,6 +12,8 @@ bool terminal_is_output(void);
 /* The stream for a node's answers. It is stdout, unless that is a terminal: there, characters beyond ASCII
  * that would control the terminal or reorder a line become \uXXXX, which means the same in JSON. */
 FILE *terminal_answers(void);
+/* Writes a text with counts. A terminal gets "1 session" where scripts parse "1 sessions". */
+void terminal_counts_write(FILE *out, bool is_terminal, struct bytes text);
 /* Prints a line that begins with `head`, and from column `indent` on the text, broken at blanks to the width
  * of the terminal. The text is escaped. */
 void terminal_paragraph_print(const char *head, int indent, struct bytes text);

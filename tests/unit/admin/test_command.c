@@ -132,7 +132,7 @@ static void what_is_wrong_gets_usage_and_status_1(void **state)
     (void)state;
     check_all_usage(1, NULL, NULL);
     check_last_line("There is no command \"clien\"; did you mean \"clients\"?\n", "clien", 4);
-    check_last_line("There is no command \"users\"; did you mean \"admins\" or \"devices\"?\n", "users", 12);
+    check_last_line("There is no command \"users\"; did you mean \"admins\" or \"devices\"?\n", "users", 14);
     check_usage(1, "clients", "clients", NULL, NULL);
     check_usage(1, "clients", "clients", "lis", NULL);
     check_usage(1, "clients", "clients", "show", NULL);
@@ -171,6 +171,9 @@ static void commands_are_in_order(void **state)
     for (size_t i = 0; (m = command_at(i)); i++) {
         assert_true(m->run && m->args && m->help && m->args_min <= m->args_max);
         assert_int_equal(m->args_max > 0, m->args[0] != 0);
+        if (command_changes(m) != (m->does != NULL) ||
+            (m->flags & COMMAND_COSTS && !strstr(m->args, "[--dry-run]")))
+            fail_msg("\"%s\": a change needs .does, and a cost needs [--dry-run]", m->help);
     }
 }
 

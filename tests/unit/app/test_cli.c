@@ -148,7 +148,7 @@ static void ctl_sends_words_and_passes_the_status_on(void **state)
 {
     struct place *p = *state;
     assert_int_equal(covey(p, "start").status, 0);
-    covey_says(p, "ctl clients show --json c1", 3, "<clients>\n<show>\n<--json>\n<c1>\n", "");
+    covey_says(p, "ctl clients kick --json c1", 3, "<clients>\n<kick>\n<--json>\n<c1>\n", "");
     covey_says(p, "ctl", 3, "<help>\n", "");
     covey_says(p, "ctl bad", 1, "", "Node 'covey@127.0.0.1' broke off its answer.\n");
     covey_says(p, "ctl cut", 1, "", "Node 'covey@127.0.0.1' broke off its answer.\n");
