@@ -128,8 +128,8 @@ covey_library(NAME node_core SOURCES
   partition/stream/receiver.c
   partition/stream/send_queue.c
   partition/stream/sender.c
-  partition/stream/upload.c
-  partition/stream/upload_in.c
+  partition/stream/blob_sender.c
+  partition/stream/blob_receiver.c
   partition/stream/route.c
   partition/tunnel/tunnel.c
   partition/tunnel/tunnel_open.c

@@ -46,7 +46,7 @@ enum { RPC_VERSION = COVEY_RPC_VERSION, RPC_VERSION_MIN = COVEY_RPC_VERSION_MIN 
 #define RPC_FEATURE_VERIFIERS         (1ull << 26) /* the shard message VERIFY */
 #define RPC_FEATURE_OWNER_KINDS       (1ull << 27) /* tells tenants and histories from clients with such ids */
 #define RPC_FEATURE_SHARED_PAYLOADS   (1ull << 30) /* SHARED_PUBLISH to RECLAIM between shards */
-#define RPC_FEATURE_UPLOADS           (1ull << 31) /* the shard messages UPLOAD and UPLOADED */
+#define RPC_FEATURE_BLOB_PARTS        (1ull << 31) /* the shard messages BLOB_PART and BLOB_ACK */
 #define RPC_FEATURES                                                                                        \
     (RPC_VERSION >= 2 ? RPC_FEATURE_RETAINED_DIGESTS | RPC_FEATURE_ADMIN | RPC_FEATURE_BANS |               \
                             RPC_FEATURE_CLAIM_AGAIN | RPC_FEATURE_WILLS | RPC_FEATURE_COMMANDS |            \
@@ -55,7 +55,7 @@ enum { RPC_VERSION = COVEY_RPC_VERSION, RPC_VERSION_MIN = COVEY_RPC_VERSION_MIN 
                             RPC_FEATURE_RIGHTS | RPC_FEATURE_SLICES | RPC_FEATURE_RETAINED_SNAPSHOT |       \
                             RPC_FEATURE_FORMAT_3 | RPC_FEATURE_CLIENT_ATTRS | RPC_FEATURE_HISTORIES |       \
                             RPC_FEATURE_WILL_QUERIES | RPC_FEATURE_STORED_REPLAYS | RPC_FEATURE_VERIFIERS | \
-                            RPC_FEATURE_OWNER_KINDS | RPC_FEATURE_SHARED_PAYLOADS | RPC_FEATURE_UPLOADS     \
+                            RPC_FEATURE_OWNER_KINDS | RPC_FEATURE_SHARED_PAYLOADS | RPC_FEATURE_BLOB_PARTS  \
                       : 0)
 
 static inline bool rpc_features_have_0_4(uint64_t features)

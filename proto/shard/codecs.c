@@ -44,7 +44,7 @@ CODEC publish_codec(struct codec *c, struct message_publish *m)
     code_flag(c, 1, &m->is_fence);
     code_flag(c, 2, &m->is_repeat);
     code_flag(c, 4, &m->has_age);
-    code_flag(c, 8, &m->is_uploaded);
+    code_flag(c, 8, &m->has_blob);
     number_u64(c, &m->number);
     body_u64(c, &m->origin);
     body_u32(c, &m->pick);
@@ -58,7 +58,7 @@ CODEC answer_codec(struct codec *c, struct message_answer *m)
     number_u64(c, &m->number);
 }
 
-CODEC upload_codec(struct codec *c, struct message_upload *m)
+CODEC blob_part_codec(struct codec *c, struct message_blob_part *m)
 {
     number_u64(c, &m->number);
     body_u64(c, &m->hash);
@@ -67,7 +67,7 @@ CODEC upload_codec(struct codec *c, struct message_upload *m)
     body_rest(c, &m->part);
 }
 
-CODEC uploaded_codec(struct codec *c, struct message_uploaded *m)
+CODEC blob_ack_codec(struct codec *c, struct message_blob_ack *m)
 {
     code_flag(c, 1, &m->is_refused);
     number_u64(c, &m->number);

@@ -83,7 +83,7 @@ struct message_publish {
     uint64_t origin; /* as in struct msg */
     uint32_t pick;   /* the member of a shared subscription, see pick_word() */
     struct publish_entry envelope;
-    bool is_uploaded; /* the envelope lacks the payload, which the stream has uploaded */
+    bool has_blob; /* the envelope lacks the payload, which the stream has sent in parts */
     bool has_age;
     union {
         uint64_t delayed_id; /* to a partition: of a delayed message with QoS 2; 0: none */
@@ -95,15 +95,15 @@ struct message_answer {
     uint64_t number;
     uint8_t reason; /* enum reason: the result of message `number` alone */
 };
-/* The next part of the payload of message `number`. Needs RPC_FEATURE_UPLOADS. */
-struct message_upload {
+/* The next part of the payload of message `number`. Needs RPC_FEATURE_BLOB_PARTS. */
+struct message_blob_part {
     uint64_t number;
     uint64_t hash; /* of the whole payload, see blob_hash() */
     uint32_t payload_n, offset;
-    struct bytes part; /* empty: the source gives the upload up */
+    struct bytes part; /* empty: the source gives the blob up */
 };
 /* The last part is committed. */
-struct message_uploaded {
+struct message_blob_ack {
     uint64_t number;
     bool is_refused; /* it is not, and the message has to come with its payload */
 };
@@ -383,8 +383,8 @@ struct message_history_page {
     X(58, PAYLOAD_WRITTEN, payload_written, payload_written) \
     X(59, PAYLOAD_DROP, payload_drop, empty)                 \
     X(60, RECLAIM, reclaim, empty)                           \
-    X(61, UPLOAD, upload, upload)                            \
-    X(62, UPLOADED, uploaded, uploaded)
+    X(61, BLOB_PART, blob_part, blob_part)                   \
+    X(62, BLOB_ACK, blob_ack, blob_ack)
 
 enum message_kind {
 #define X(number, KIND, name, type) MESSAGE_##KIND = (number),

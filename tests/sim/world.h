@@ -40,10 +40,10 @@ struct pipe_end {
 
 /* The settings of a cluster that decide how its mechanisms meet. */
 struct world_timers {
-    uint32_t forward_ms, gather_ms;                                      /* see struct partition_conf */
-    uint32_t piece_bytes, upload_bytes, outbox_memory_bytes, slice_size; /* likewise */
-    uint32_t blob_bytes, journal_cost;                                   /* as in struct node_conf */
-    uint32_t election_ms, lead_back_ms, log_bytes;                       /* see struct multiraft_conf */
+    uint32_t forward_ms, gather_ms;                                           /* see struct partition_conf */
+    uint32_t piece_bytes, blob_window_bytes, outbox_memory_bytes, slice_size; /* likewise */
+    uint32_t blob_bytes, journal_cost;                                        /* as in struct node_conf */
+    uint32_t election_ms, lead_back_ms, log_bytes;                            /* see struct multiraft_conf */
     bool has_rounds;
     struct payload_conf payloads;
 };

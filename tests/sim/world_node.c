@@ -94,7 +94,7 @@ static struct partition_conf partitions_of(const struct world_node *n)
                                    .forward_ms = n->world->timers.forward_ms,
                                    .gather_ms = n->world->timers.gather_ms,
                                    .piece_bytes = n->world->timers.piece_bytes,
-                                   .upload_bytes = n->world->timers.upload_bytes,
+                                   .blob_window_bytes = n->world->timers.blob_window_bytes,
                                    .outbox_memory_bytes = n->world->timers.outbox_memory_bytes,
                                    .slice_size = n->world->timers.slice_size,
                                    .payloads = n->world->timers.payloads,

@@ -406,7 +406,7 @@ static void on_malformed(struct shard *sh, const struct shard_message *m)
     if (refusal_is_told(++sh->counters.v[C_SHARD_MALFORMED]))
         LOG(sh->node->conf.log, LOG_WARNING, "partition message not understood kind=%u peer=%u",
             (unsigned)m->kind, m->peer);
-    if (m->kind == MESSAGE_PUBLISH || m->kind == MESSAGE_UPLOAD)
+    if (m->kind == MESSAGE_PUBLISH || m->kind == MESSAGE_BLOB_PART)
         stream_refuse(sh, m);
 }
 
@@ -420,8 +420,8 @@ static void (*const handlers[MESSAGE_KINDS])(struct shard *sh, const struct shar
     [MESSAGE_ROUTES_END] = on_announcement,
     [MESSAGE_STREAM_OPEN] = stream_on_open,
     [MESSAGE_PUBLISH] = stream_on_publish,
-    [MESSAGE_UPLOAD] = stream_on_publish,
-    [MESSAGE_UPLOADED] = stream_on_uploaded,
+    [MESSAGE_BLOB_PART] = stream_on_publish,
+    [MESSAGE_BLOB_ACK] = stream_on_blob_ack,
     [MESSAGE_ANSWER] = stream_on_answer,
     [MESSAGE_STREAM_RESET] = stream_on_reset,
     [MESSAGE_ASK] = asks_on_message,

@@ -2,7 +2,7 @@
 #ifndef COVEY_CORE_SESSION_BLOB_FORMAT_H
 #define COVEY_CORE_SESSION_BLOB_FORMAT_H
 
-/* The parts of a blob's format (blobs.h) that the source of an upload needs. */
+/* The parts of a blob's format (blobs.h) that the source of a stream needs. */
 
 #include "proto/base/bytes.h"
 #include "proto/base/hash.h"

@@ -361,7 +361,7 @@ enum err replication_new(struct replication **out, struct partition_conf *partit
                                           .forward_ms = cluster->mesh.forward_ms,
                                           .gather_ms = conf->gather_ms,
                                           .piece_bytes = ROW_PIECE_BYTES,
-                                          .upload_bytes = 1 << 20,
+                                          .blob_window_bytes = 1 << 20,
                                           .outbox_memory_bytes = OUTBOX_MEMORY_BYTES,
                                           .payloads = PAYLOAD_CONF_DEFAULT,
                                           .takeover_ms = conf->takeover_ms,

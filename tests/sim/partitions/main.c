@@ -22,7 +22,7 @@ static const char usage[] =
     "Without --nodes there are 3 or 5, and without --partitions 4.\n"
     "With --mixed-shards each node has 1, 3, 12 or 20 shards, changing at each start.\n"
     "With --no-ids some clients connect without a client id.\n"
-    "With --blobs some payloads are so large that streams upload them in parts.\n"
+    "With --blobs some payloads are so large that streams send them in parts.\n"
     "With --histories there are histories and their readers. It does not go with --mirrors.\n"
     "With --imports the sessions are local at first, and are imported under faults. In 3 seeds of\n"
     "7 a single node grows without faults instead, which duplicates and reorders nothing.\n"
@@ -296,7 +296,7 @@ static struct world_timers timers_draw(uint64_t dice)
         t.payloads.window_bytes = one_of(&dice, (const uint32_t[]){20000, 60000, 200000, 4 << 20});
         t.payloads.budget_bytes = one_of(&dice, (const uint32_t[]){1, 1, 300000, 128 << 20});
         t.piece_bytes = 32000;
-        t.upload_bytes = 16000;
+        t.blob_window_bytes = 16000;
     }
     return t;
 }

@@ -71,9 +71,9 @@ static void routes_and_streams_pin(void)
         .number = 2, .envelope = envelope, .age_ms = 9);
     PIN(HEAD("05", "02", "02", "1e") U64("00") "00000000" ENVELOPE U64("09"), publish, .is_repeat = true,
         .number = 2, .envelope = envelope, .delayed_id = 9);
-    PIN(HEAD("3d", "00", "02", "12") U64("09") "00000005000000036263", upload, .number = 2, .hash = 9,
+    PIN(HEAD("3d", "00", "02", "12") U64("09") "00000005000000036263", blob_part, .number = 2, .hash = 9,
         .payload_n = 5, .offset = 3, .part = bc);
-    PIN(HEAD("3e", "01", "02", "00"), uploaded, .number = 2, .is_refused = true);
+    PIN(HEAD("3e", "01", "02", "00"), blob_ack, .number = 2, .is_refused = true);
     PIN(HEAD("06", "97", "02", "00"), answer, .number = 2, .reason = 0x97);
     PIN(HEAD("07", "00", "00", "00"), stream_reset, 0);
 }

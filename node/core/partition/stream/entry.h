@@ -14,7 +14,7 @@ struct entry {
     uint64_t since_ms;
     uint32_t client_hash; /* of the publisher's client id, which outlasts a session; 0: not known */
     bool was_sent;        /* and the destination keeps no mark of that */
-    bool goes_whole;      /* the destination has refused its upload */
+    bool goes_whole;      /* the destination has refused a part of its payload */
     bool is_unsettled;    /* QoS 1 or 2 in memory only, or its publisher waits: see entry_settle() */
 };
 

@@ -25,8 +25,7 @@ static uint32_t memory_max(const struct send_queue *q)
 
 bool send_queue_is_long(const struct send_queue *q)
 {
-    return memory_max(q) && q->bytes - q->upload.payload_n > memory_max(q) &&
-           q->destination < DESTINATION_NODE;
+    return memory_max(q) && q->bytes - q->blob.payload_n > memory_max(q) && q->destination < DESTINATION_NODE;
 }
 
 /* A span reads all records between its numbers, so none of those may have overtaken it. */

@@ -65,7 +65,7 @@ struct stream_message {
     bool is_patient; /* a delayed message: its source is not told of a failure, however long it waits */
     uint64_t number;
     uint64_t delayed_id;   /* see receipts.h; 0: none */
-    uint64_t payload_hash; /* see blob_hash(); 0: no upload has needed it yet */
+    uint64_t payload_hash; /* see blob_hash(); 0: no blob has needed it yet */
     struct msg *msg;
     struct pick pick; /* views of text */
     uint8_t text[];

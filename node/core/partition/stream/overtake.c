@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/partition/stream/overtake.h"
 
-#include "node/core/partition/stream/upload.h"
+#include "node/core/partition/stream/blob_sender.h"
 #include "proto/base/hash.h"
 #include "proto/mqtt/msg.h"
 
@@ -9,11 +9,11 @@
 static bool overtake_admit(struct send_queue *q, const struct entry *e)
 {
     const struct msg *msg = e->m->msg;
-    struct uidset *waiting = &q->upload.waiting;
+    struct uidset *waiting = &q->blob.waiting;
     const uint64_t client = hash_u64(e->client_hash, ~q->end.id) | 1;
     const uint64_t session = hash_u64(msg->origin, q->end.id) | 1;
     const uint64_t topic = hash_bytes(msg_topic(msg).p, msg->topic_n, q->end.id) | 1;
-    if (&e->link != q->unsent.next && msg->qos < 2 && !e->record && !upload_is_wanted(q, e) &&
+    if (&e->link != q->unsent.next && msg->qos < 2 && !e->record && !blob_sender_is_wanted(q, e) &&
         !uidset_has(waiting, client) && !uidset_has(waiting, session) && !uidset_has(waiting, topic))
         return true;
     uidset_add(waiting, client);
@@ -28,13 +28,13 @@ struct entry *overtake_next(struct send_queue *q, struct list **at)
         return NULL;
     if (!*at) {
         *at = &q->unsent;
-        while ((*at)->prev != &q->unsent && entry_of((*at)->prev)->m->number > q->upload.examined)
+        while ((*at)->prev != &q->unsent && entry_of((*at)->prev)->m->number > q->blob.examined)
             *at = (*at)->prev;
     }
-    while (*at != &q->unsent && q->upload.waiting.n < UIDSET_KEEP / 2) { /* a full set would forget */
+    while (*at != &q->unsent && q->blob.waiting.n < UIDSET_KEEP / 2) { /* a full set would forget */
         struct entry *e = entry_of(*at);
         *at = e->link.next;
-        q->upload.examined = e->m->number;
+        q->blob.examined = e->m->number;
         if (overtake_admit(q, e)) {
             q->overtaker = e->m->number > q->overtaker ? e->m->number : q->overtaker;
             return e;

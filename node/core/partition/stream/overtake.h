@@ -2,9 +2,9 @@
 #ifndef COVEY_CORE_PARTITION_STREAM_OVERTAKE_H
 #define COVEY_CORE_PARTITION_STREAM_OVERTAKE_H
 
-/* Which messages a stream sends while an older one waits for its upload (upload.h). None overtakes a message
- * of its publisher or of its topic. Nor does one that raises the destination's high-water mark: the older
- * ones would then be dropped as duplicates. */
+/* Which messages a stream sends while an older one waits for its blob (blob_sender.h). None overtakes a
+ * message of its publisher or of its topic. Nor does one that raises the destination's high-water mark: the
+ * older ones would then be dropped as duplicates. */
 
 #include "node/core/partition/stream/entry.h"
 

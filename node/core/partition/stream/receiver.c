@@ -7,7 +7,7 @@
 #include "node/core/envelope.h"
 #include "node/core/partition/broadcast.h"
 #include "node/core/partition/stream/receipts.h"
-#include "node/core/partition/stream/upload_in.h"
+#include "node/core/partition/stream/blob_receiver.h"
 #include "node/core/publication.h"
 #include "node/core/session/pending.h"
 #include "node/core/session/persist.h"
@@ -32,7 +32,7 @@ struct stream_receiver {
     struct high_water_mark *mark;
     struct list arrivals; /* that are not answered, oldest first */
     struct list due_link;
-    struct upload_in upload;
+    struct blob_receiver blob;
     uint64_t fence; /* the batch that has to be committed before unstored messages are sent again */
 };
 
@@ -58,7 +58,7 @@ static void receiver_free(struct shard *sh, struct stream_receiver *in)
     }
     CHECK(in->mark->receiver == in); /* a source has one stream at a time */
     in->mark->receiver = NULL;
-    blob_writer_close(&in->upload.blob, in->partition);
+    blob_writer_close(&in->blob.writer, in->partition);
     list_del(&in->due_link);
     endpoint_close(&sh->partitions->receivers, &in->end);
     free(in);
@@ -80,8 +80,8 @@ static void receiver_answer(struct stream_receiver *in)
         struct arrival_wait *w = container_of(l, struct arrival_wait, link);
         if (!w->is_done)
             break;
-        if (w->number == in->upload.number)
-            blob_writer_close(&in->upload.blob, in->partition);
+        if (w->number == in->blob.number)
+            blob_writer_close(&in->blob.writer, in->partition);
         number = w->code ? 0 : w->number;
         if (w->code)
             SEND(in->shard, &in->end, answer, .number = w->number, .reason = w->code);
@@ -286,7 +286,7 @@ static void publish_take(struct shard *sh, struct stream_receiver *in, const str
 {
     const struct message_publish *m = &message->publish;
     const struct publish_entry *e = &m->envelope;
-    if (!in || (in->partition && !in->partition->has_room && (e->qos || e->once) && !m->is_uploaded)) {
+    if (!in || (in->partition && !in->partition->has_room && (e->qos || e->once) && !m->has_blob)) {
         stream_refuse(sh, message);
         return;
     }
@@ -297,7 +297,7 @@ static void publish_take(struct shard *sh, struct stream_receiver *in, const str
     /* A node's own marks end with its process, so it may have had a message from before its start. */
     if (m->has_age && !e->group.n && m->age_ms > sh->now_ms - sh->partitions->started_ms)
         p.look |= DELIVER_BEFORE_START;
-    if (m->is_uploaded && !upload_in_attach(&in->upload, in->partition, m->number, &p)) {
+    if (m->has_blob && !blob_receiver_attach(&in->blob, in->partition, m->number, &p)) {
         stream_refuse(sh, message);
         return;
     }
@@ -322,7 +322,7 @@ static void receiver_take(struct shard *sh, struct stream_receiver *in, const st
     if (m->kind == MESSAGE_PUBLISH)
         publish_take(sh, in, m);
     else if (in && in->partition)
-        upload_in_take(&in->upload, in->partition, m);
+        blob_receiver_take(&in->blob, in->partition, m);
     else
         stream_refuse(sh, m);
 }

@@ -27,7 +27,7 @@ void stream_marks_forget(struct partition *p, uint64_t member);
 void stream_marks_fini(struct shard *sh, struct high_water_marks *all);
 
 void stream_on_open(struct shard *sh, const struct shard_message *m);
-/* Takes a message, or a part of an upload, which keeps its place among the messages. */
+/* Takes a message, or a part of a blob, which keeps its place among the messages. */
 void stream_on_publish(struct shard *sh, const struct shard_message *m);
 /* Resets the stream of a message that cannot be taken. The source sends all unanswered messages again. */
 void stream_refuse(struct shard *sh, const struct shard_message *m);

@@ -12,7 +12,7 @@
 #include "node/core/partition/message.h"
 #include "node/core/partition/stream/overtake.h"
 #include "node/core/partition/stream/sender.h"
-#include "node/core/partition/stream/upload.h"
+#include "node/core/partition/stream/blob_sender.h"
 #include "node/core/partition/tunnel/state.h"
 #include "node/core/publication.h"
 #include "node/core/roam/forward.h"
@@ -68,14 +68,14 @@ static void entry_finish(struct send_queue *q, struct entry *e, enum reason code
     pending_answer(q->source->shard, pending, code);
 }
 
-static void entry_send(struct send_queue *q, struct entry *e, bool is_uploaded)
+static void entry_send(struct send_queue *q, struct entry *e, bool has_blob)
 {
     struct shard *sh = q->source->shard;
     const struct partition *p = q->source->partition;
     const struct msg *msg = e->m->msg;
     CHECK(!e->record || outbox_is_committed(q->source, e->record));
     struct publish_entry out = envelope_of_msg(msg, sh->wall_ms);
-    out.payload.n = is_uploaded ? 0 : out.payload.n;
+    out.payload.n = has_blob ? 0 : out.payload.n;
     out.filter = e->m->pick.filter;
     out.group = e->m->pick.group;
     out.once = out.qos == 2 || e->record;
@@ -91,7 +91,7 @@ static void entry_send(struct send_queue *q, struct entry *e, bool is_uploaded)
     const uint64_t age_ms = sh->wall_ms > msg->created_ms ? sh->wall_ms - msg->created_ms : 0;
     SEND(sh, &q->end, publish, .number = e->m->number, .is_fence = is_fence, .is_repeat = is_repeat,
          .origin = origin, .pick = pick_word(&e->m->pick), .envelope = out, .has_age = has_age,
-         .is_uploaded = is_uploaded, .delayed_id = has_age ? age_ms : e->m->delayed_id);
+         .has_blob = has_blob, .delayed_id = has_age ? age_ms : e->m->delayed_id);
     e->was_sent |= !out.once;
     if (msg->payload_n > LARGE_BYTES)
         q->busy_until_ms = sh->now_ms + (q->sent_bytes + msg->payload_n) / LARGE_BYTES_A_MS;
@@ -111,7 +111,7 @@ static void send_queue_log(const struct send_queue *q, const char *event)
 
 static void send_queue_relieve(struct send_queue *q)
 {
-    if (!q->has_congested || (q->end.id && q->bytes - q->upload.payload_n > CONGESTED_BYTES / 2))
+    if (!q->has_congested || (q->end.id && q->bytes - q->blob.payload_n > CONGESTED_BYTES / 2))
         return;
     q->has_congested = false;
     forward_resume(q->source->shard);
@@ -129,14 +129,14 @@ static bool send_queue_is_paused(const struct send_queue *q)
            q->source->shard->partitions->leaders[q->destination].paused_until_ms;
 }
 
-static void entry_dispatch(struct send_queue *q, struct entry *e, bool is_expired, bool is_uploaded)
+static void entry_dispatch(struct send_queue *q, struct entry *e, bool is_expired, bool has_blob)
 {
     if (is_expired || (e->was_sent && !e->m->msg->qos)) { /* QoS 0 is sent at most once */
         q->source->shard->counters.v[C_DROPPED_EXPIRED] += is_expired;
         entry_finish(q, e, RC_SUCCESS);
         return;
     }
-    entry_send(q, e, is_uploaded);
+    entry_send(q, e, has_blob);
     list_del(&e->link);
     list_push(&q->sent, &e->link);
     q->sent_bytes += msg_size(e->m->msg);
@@ -147,7 +147,7 @@ void send_queue_pump(struct send_queue *q)
     struct entry *e;
     if (send_queue_is_paused(q))
         return;
-    while (q->end.id && (q->sent_bytes < WINDOW_BYTES || q->upload.payload_n) && (e = first_of(&q->unsent))) {
+    while (q->end.id && (q->sent_bytes < WINDOW_BYTES || q->blob.payload_n) && (e = first_of(&q->unsent))) {
         if (!e->m) {
             if (span_reload(q, e))
                 continue;
@@ -156,15 +156,15 @@ void send_queue_pump(struct send_queue *q)
         if (e->record && !outbox_is_committed(q->source, e->record))
             return;
         const bool is_expired = entry_is_expired(q->source->shard, e); /* [MQTT-3.3.2-5] */
-        const bool has_upload = q->upload.payload_n || upload_is_wanted(q, e);
-        if (has_upload && !is_expired && !upload_step(q, e))
+        const bool has_blob = q->blob.payload_n || blob_sender_is_wanted(q, e);
+        if (has_blob && !is_expired && !blob_sender_step(q, e))
             break;
-        if (has_upload)
-            (is_expired ? upload_cancel : upload_end)(q);
-        entry_dispatch(q, e, is_expired, has_upload);
+        if (has_blob)
+            (is_expired ? blob_sender_cancel : blob_sender_end)(q);
+        entry_dispatch(q, e, is_expired, has_blob);
     }
     for (struct list *at = NULL;
-         q->upload.payload_n && q->sent_bytes < WINDOW_BYTES && (e = overtake_next(q, &at));)
+         q->blob.payload_n && q->sent_bytes < WINDOW_BYTES && (e = overtake_next(q, &at));)
         entry_dispatch(q, e, entry_is_expired(q->source->shard, e), false);
 }
 
@@ -174,7 +174,7 @@ static void send_queue_close(struct send_queue *q)
     list_splice(&q->sent, &q->unsent);
     list_splice(&q->unsent, &q->sent);
     overtake_undo(q);
-    upload_end(q);
+    blob_sender_end(q);
     q->sent_bytes = q->fenced = 0;
     send_queue_relieve(q);
 }
@@ -326,16 +326,16 @@ bool send_queue_has_older(const struct send_queue *q, uint64_t time_ms)
     return !list_is_empty(&q->unsent) && first_of(&q->unsent)->since_ms <= time_ms;
 }
 
-/* Whether the only unsent message is being uploaded, and is in no outbox. It counts as sent. */
-static bool send_queue_only_uploads(const struct send_queue *q)
+/* Whether the only unsent message is being sent in parts, and is in no outbox. It counts as sent. */
+static bool send_queue_only_sends_blob(const struct send_queue *q)
 {
-    return q->upload.payload_n && q->unsent.next == q->unsent.prev && !first_of(&q->unsent)->record &&
+    return q->blob.payload_n && q->unsent.next == q->unsent.prev && !first_of(&q->unsent)->record &&
            !send_queue_is_paused(q);
 }
 
 bool send_queue_is_answered(const struct send_queue *q)
 {
-    return list_is_empty(&q->sent) && !send_queue_only_uploads(q);
+    return list_is_empty(&q->sent) && !send_queue_only_sends_blob(q);
 }
 
 void send_queue_tick(struct send_queue *q)
@@ -355,7 +355,7 @@ static bool entry_may_spill_qos0(const struct send_queue *q, const struct entry 
 
 void send_queue_spill(struct send_queue *q)
 {
-    if (list_is_empty(&q->unsent) || send_queue_only_uploads(q))
+    if (list_is_empty(&q->unsent) || send_queue_only_sends_blob(q))
         return;
     send_queue_settle(q); /* with the unanswered messages, or the outbox would have newer ones only */
     list_each (at, &q->unsent)
@@ -405,7 +405,7 @@ void send_queue_publish(struct send_queue *q, struct publication *p, struct stre
                         struct outbox_record *record)
 {
     struct shard *sh = q->source->shard;
-    bool is_congested = q->bytes - q->upload.payload_n > CONGESTED_BYTES;
+    bool is_congested = q->bytes - q->blob.payload_n > CONGESTED_BYTES;
     if (!record && !p->m.qos && is_congested && (!q->end.id || !p->conn)) {
         COUNT(sh, DROPPED_PEER_FULL);
         note_message(sh, p, JOURNAL_LINK_FULL, NULL);
@@ -465,12 +465,12 @@ void stream_on_answer(struct shard *sh, const struct shard_message *m)
     send_queue_relieve(q);
 }
 
-void stream_on_uploaded(struct shard *sh, const struct shard_message *m)
+void stream_on_blob_ack(struct shard *sh, const struct shard_message *m)
 {
     struct send_queue *q = send_queue_find(sh, m);
     if (!q)
         return;
-    upload_on_answer(q, &m->uploaded);
+    blob_sender_on_ack(q, &m->blob_ack);
     send_queue_pump(q);
     send_queue_relieve(q);
 }

@@ -10,8 +10,8 @@
 struct pending;
 struct publication;
 
-/* The upload of the payload of a send queue's first unsent entry, see upload.h. */
-struct upload {
+/* Sends the payload of a send queue's first unsent entry in parts, see blob_sender.h. */
+struct blob_sender {
     uint32_t payload_n; /* 0: there is none */
     uint32_t sent;
     bool is_awaited;       /* the answer to the last part */
@@ -31,7 +31,7 @@ struct send_queue {
     uint64_t fenced;        /* source.tunnels + 1 when the stream last had a fence; 0: it has had none */
     bool has_congested;
     uint64_t overtaker; /* the highest number that was sent before a lower one */
-    struct upload upload;
+    struct blob_sender blob;
 };
 
 /* Made when it is first needed. */

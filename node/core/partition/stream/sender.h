@@ -63,7 +63,7 @@ void source_on_leader(struct source *s, uint32_t partition);
 void source_on_break(struct source *s, uint32_t peer);
 
 void stream_on_answer(struct shard *sh, const struct shard_message *m);
-void stream_on_uploaded(struct shard *sh, const struct shard_message *m);
+void stream_on_blob_ack(struct shard *sh, const struct shard_message *m);
 void stream_on_reset(struct shard *sh, const struct shard_message *m);
 
 #endif

@@ -24,7 +24,7 @@ struct source {
     uint64_t bytes;              /* of the messages in its send queues */
     uint64_t records;            /* in its outbox */
     uint64_t tunnels;            /* that the partition has had, see stream/receiver.h */
-    uint32_t uploads;            /* that are under way, see upload.h */
+    uint32_t blobs;              /* that are under way, see blob_sender.h */
     struct send_queue *send_queues[DESTINATIONS];
 };
 

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COVEY_CORE_PARTITION_STREAM_BLOB_SENDER_H
+#define COVEY_CORE_PARTITION_STREAM_BLOB_SENDER_H
+
+/* A stream sends a large payload ahead of its message. It sends one part at a time, and the
+ * partition commits each to a blob (blob_receiver.h). So neither a link nor a batch has much of the payload
+ * at once. When the stream ends, the next one begins a new blob. */
+
+#include "node/core/partition/stream/entry.h"
+
+bool blob_sender_is_wanted(const struct send_queue *q, const struct entry *e);
+/* Begins or continues the blob of the first unsent entry. True: the message can be sent. */
+bool blob_sender_step(struct send_queue *q, struct entry *e);
+void blob_sender_on_ack(struct send_queue *q, const struct message_blob_ack *m);
+/* Both are harmless without a blob. blob_sender_cancel() also tells the destination. */
+void blob_sender_end(struct send_queue *q);
+void blob_sender_cancel(struct send_queue *q);
+
+#endif
