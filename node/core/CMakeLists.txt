@@ -120,6 +120,8 @@ covey_library(NAME node_core SOURCES
   partition/parts.c
   partition/lead_check.c
   partition/message.c
+  partition/stream/blob_receiver.c
+  partition/stream/blob_sender.c
   partition/stream/evict.c
   partition/stream/outbox.c
   partition/partition.c
@@ -128,10 +130,9 @@ covey_library(NAME node_core SOURCES
   partition/stream/receiver.c
   partition/stream/send_queue.c
   partition/stream/sender.c
-  partition/stream/blob_sender.c
-  partition/stream/blob_receiver.c
   partition/stream/route.c
   partition/tunnel/tunnel.c
+  partition/tunnel/tunnel_blob.c
   partition/tunnel/tunnel_open.c
   partition/tunnel/tunnel_out.c
   partition/tunnel/transfer.c
@@ -187,6 +188,7 @@ covey_library(NAME node_core SOURCES
   session/conn_unacked.c
   session/blobs.c
   session/bridge_queue.c
+  session/payload_assembly.c
   session/payloads.c
   session/pending.c
   session/persist.c

@@ -80,7 +80,7 @@ struct partition_conf {
     uint64_t takeover_ms;    /* see mirror/takeover.h */
     uint32_t gather_ms;      /* see gather.h */
     uint32_t slice_size;     /* see slices.h; 0: the default */
-    uint32_t blob_window_bytes; /* a larger payload goes in parts, see stream/blob_sender.h; 0: none does */
+    uint32_t blob_window_bytes; /* see stream/blob_sender.h; 0: no blob is stored in parts */
     bool takes_clean; /* clean sessions are replicated too, so that tests can send every client through a
                          tunnel */
     struct payload_conf payloads;

@@ -2,6 +2,8 @@
 #include "node/core/session/blobs.h"
 
 #include "node/core/partition/state.h"
+#include "node/core/session/payload_assembly.h"
+#include "node/core/session/payloads.h"
 #include "node/core/session/session.h"
 #include "node/core/session/queue_chunk.h"
 #include "node/core/session/queue_disk.h"
@@ -124,7 +126,7 @@ static bool blob_is_same(const struct blob *blob, struct store_reader *r, const 
 static const struct blob_writer *blob_writer_find(const struct blobs *all, struct bytes payload)
 {
     const struct blob_writer *w = all->writers;
-    while (w && (!w->msg || msg_payload(w->msg).p != payload.p))
+    while (w && (!w->owner || msg_payload(w->owner).p != payload.p))
         w = w->next;
     return w;
 }
@@ -268,14 +270,15 @@ static bool blob_length_find(struct store_reader *r, struct bytes chunk, size_t 
     return true;
 }
 
-static bool blob_read(struct store_reader *r, const uint8_t *id, size_t n, struct buffer *out)
+static bool blob_read(struct store_reader *r, const uint8_t *id, size_t n, uint8_t *out)
 {
     uint8_t key[BLOB_KEY_MAX];
     struct bytes value;
     for (size_t at = 0; at < n; at += BLOB_PIECE_BYTES) {
-        if (store_get(r, STORE_BLOBS, blob_piece_key(key, id, at), &value) != OK)
+        if (store_get(r, STORE_BLOBS, blob_piece_key(key, id, at), &value) != OK ||
+            value.n != blob_piece_of(bytes_of(out, n), at).n)
             return false;
-        buffer_put(out, value);
+        bytes_put(out + at, value);
     }
     return true;
 }
@@ -286,11 +289,11 @@ bool blob_chunk_expand(struct store_reader *r, struct bytes *chunk, struct buffe
         return true;
     const uint8_t *id = chunk->p + 1;
     size_t n;
-    if (!blob_length_find(r, *chunk, &n))
+    if (!blob_length_find(r, *chunk, &n) || n > STORE_VALUE_MAX)
         return false;
     *buffer_add(room, 1) = CHUNK_VERSION;
     buffer_put(room, bytes_of(id + BLOB_ID_N, chunk->n - 1 - BLOB_ID_N));
-    if (!blob_read(r, id, n, room))
+    if (!blob_read(r, id, n, buffer_add(room, n)))
         return false;
     *chunk = buffer_bytes(room);
     return true;
@@ -304,6 +307,32 @@ const uint8_t *blob_chunk_split(struct bytes chunk, struct bytes *messages)
     return chunk.p + 1;
 }
 
+/* Returns a reference to the shard's copy of the blob, or NULL. */
+static struct msg *blob_load(struct shard *sh, struct store_reader *r, const uint8_t *id, uint32_t n)
+{
+    struct msg *owner = payload_of_blob_find(sh, id);
+    if (owner || n > STORE_VALUE_MAX)
+        return owner;
+    owner = msg_new_owner(n);
+    if (owner && blob_read(r, id, n, owner->data))
+        return payload_of_blob_add(sh, id, owner);
+    msg_unref(owner);
+    return NULL;
+}
+
+bool blob_chunk_share(struct session *s, struct bytes *chunk, struct buffer *room, struct msg **owner)
+{
+    struct bytes messages;
+    const uint8_t *id = blob_chunk_split(*chunk, &messages);
+    *owner = id ? blob_load(s->shard, queue_reader(s), id, be32_get(messages.p + messages.n - 4)) : NULL;
+    if (!*owner)
+        return blob_chunk_expand(queue_reader(s), chunk, room);
+    *buffer_add(room, 1) = CHUNK_VERSION;
+    be32_put(bytes_put(buffer_add(room, messages.n), messages) - 4, 0);
+    *chunk = buffer_bytes(room);
+    return true;
+}
+
 /* ---- writing over several batches ---- */
 
 void blob_writer_open(struct blob_writer *w, struct partition *p, uint64_t hash, uint32_t payload_n)
@@ -311,6 +340,7 @@ void blob_writer_open(struct blob_writer *w, struct partition *p, uint64_t hash,
     struct blobs *all = &p->persist.blobs;
     CHECK(!w->payload_n && payload_n);
     *w = (struct blob_writer){.next = all->writers, .payload_n = payload_n};
+    w->assembly = payload_assembly_join(&p->shard->payloads, hash, payload_n);
     all->writers = w;
     all->are_absent = false;
     blob_id_put(w->id, hash, 0, hash_u64(shard_random(p->shard), p->lead.epoch));
@@ -324,19 +354,31 @@ bool blob_writer_append(struct blob_writer *w, struct partition *p, struct bytes
     if (part.n > left || (part.n < left && part.n % BLOB_PIECE_BYTES))
         return false;
     blob_part_put(&p->persist.ops, w->id, w->written, part);
+    if (w->assembly && !payload_assembly_put(w->assembly, w->written, part))
+        payload_assembly_leave(&w->assembly);
     w->written += part.n;
     return true;
 }
 
-bool blob_writer_read(const struct blob_writer *w, struct partition *p, struct buffer *out)
+bool blob_writer_finish(struct blob_writer *w, struct partition *p)
 {
-    if (!w->payload_n || w->written < w->payload_n || store_read_begin(p->reader) != OK)
-        return false;
-    buffer_add(out, w->payload_n); /* so that the buffer grows only once */
-    out->n -= w->payload_n;
-    const bool is_read = blob_read(p->reader, w->id, w->payload_n, out);
-    store_read_end(p->reader);
-    return is_read;
+    if (!w->payload_n || w->written < w->payload_n || w->owner)
+        return w->owner != NULL;
+    if (w->assembly) {
+        w->owner = payload_of_blob_add(p->shard, w->id, msg_ref(w->assembly->owner));
+    } else if (store_read_begin(p->reader) == OK) {
+        w->owner = blob_load(p->shard, p->reader, w->id, w->payload_n);
+        store_read_end(p->reader);
+    }
+    return w->owner != NULL;
+}
+
+bool blob_writers_have(const struct partition *p, uint32_t payload_n)
+{
+    const struct blob_writer *w = p->persist.blobs.writers;
+    while (w && (!w->owner || w->payload_n != payload_n))
+        w = w->next;
+    return w != NULL;
 }
 
 void blob_writer_close(struct blob_writer *w, struct partition *p)
@@ -347,7 +389,8 @@ void blob_writer_close(struct blob_writer *w, struct partition *p)
     while (*at != w)
         at = &(*at)->next;
     *at = w->next;
-    msg_unref(w->msg);
+    payload_assembly_leave(&w->assembly);
+    msg_unref(w->owner);
     *w = (struct blob_writer){0};
 }
 

@@ -47,6 +47,10 @@ bool blob_chunk_expand(struct store_reader *r, struct bytes *chunk, struct buffe
 /* If the chunk refers to a blob that is the payload of its last message, returns the blob's id, and *messages
  * ends with the length of that payload. Otherwise returns NULL. */
 const uint8_t *blob_chunk_split(struct bytes chunk, struct bytes *messages);
+/* As blob_chunk_expand(), but such a payload is read only if the shard has no copy (payloads.h). *owner is
+ * then a reference to that copy, and the last message of *chunk has an empty payload. Otherwise *owner is
+ * NULL. */
+bool blob_chunk_share(struct session *s, struct bytes *chunk, struct buffer *room, struct msg **owner);
 
 /* ---- a partition's blob that is written over several batches ---- */
 
@@ -56,15 +60,18 @@ struct blob_writer {
     struct blob_writer *next;
     uint32_t payload_n; /* 0: the writer is closed */
     uint32_t written;
-    struct msg *msg; /* NULL, or a reference to a message whose payload was read from the blob */
+    struct payload_assembly *assembly; /* may be NULL */
+    struct msg *owner; /* of the shard's copy of the payload; NULL: the writer is not finished */
     uint8_t id[BLOB_ID_N];
 };
 
 void blob_writer_open(struct blob_writer *w, struct partition *p, uint64_t hash, uint32_t payload_n);
 /* Puts the next part into the next batch. False: it is too long, or ends within a piece. */
 MUST_USE bool blob_writer_append(struct blob_writer *w, struct partition *p, struct bytes part);
-/* Appends the payload to `out`. False: the rows do not have all of it. */
-MUST_USE bool blob_writer_read(const struct blob_writer *w, struct partition *p, struct buffer *out);
+/* Sets w->owner, after the commit of the last part. False: the payload cannot be had. */
+bool blob_writer_finish(struct blob_writer *w, struct partition *p);
+/* Whether a finished writer of the partition has a payload of this length. */
+bool blob_writers_have(const struct partition *p, uint32_t payload_n);
 /* Leaves the blob to the sweep. Harmless if the writer is closed. */
 void blob_writer_close(struct blob_writer *w, struct partition *p);
 

@@ -9,7 +9,7 @@
 #include "proto/base/buffer.h"
 #include "proto/base/list.h"
 
-enum { BLOB_ID_N = 16 };
+enum { BLOB_ID_N = 16, CACHED_BLOBS_MAX = 64 };
 
 struct blobs {
     struct blob *v; /* of the batch that is being sealed */
@@ -25,8 +25,14 @@ struct blobs {
 
 struct payloads {
     struct ptrtab by_content;
-    struct list all;       /* in the order in which they are checked for being unused */
-    uint64_t last_job_uid; /* of the last job that has come to a backlog */
+    struct list all;        /* in the order in which they are checked for being unused */
+    uint64_t last_job_uid;  /* of the last job that has come to a backlog */
+    struct list assemblies; /* see payload_assembly.h */
+    struct cached_blob {
+        uint8_t id[BLOB_ID_N];
+        struct msg *owner;      /* one of by_content; NULL: the entry is free */
+    } cached[CACHED_BLOBS_MAX]; /* the blobs that were last read or written */
+    uint32_t cached_next;
 };
 
 #endif

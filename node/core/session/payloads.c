@@ -19,10 +19,14 @@ void payloads_init(struct payloads *all)
 {
     ptrtab_init(&all->by_content, offsetof(struct shared_payload, hash), NULL);
     list_init(&all->all);
+    list_init(&all->assemblies);
 }
 
 static void shared_payload_free(struct payloads *all, struct shared_payload *p)
 {
+    for (struct cached_blob *c = all->cached; c < all->cached + CACHED_BLOBS_MAX; c++)
+        if (c->owner == p->owner)
+            c->owner = NULL;
     ptrtab_del(&all->by_content, p);
     msg_unref(p->owner);
     free(p);
@@ -51,8 +55,9 @@ void payloads_tick(struct payloads *all)
     unused_payloads_free(all, CHECKS_PER_TICK);
 }
 
-/* Returns the message that owns the shard's copy of the payload, or NULL if there is no memory. */
-static struct msg *payload_owner_get(struct shard *sh, struct bytes payload)
+/* Returns the message that owns the shard's copy of the payload, or NULL if there is no memory. offered:
+ * NULL, or an owner of this payload, which saves making a copy. */
+static struct msg *payload_owner_get(struct shard *sh, struct bytes payload, struct msg *offered)
 {
     struct payloads *all = &sh->payloads;
     const uint32_t hash = (uint32_t)hash_bytes(payload.p, payload.n, sh->node->conf.seed);
@@ -61,7 +66,7 @@ static struct msg *payload_owner_get(struct shard *sh, struct bytes payload)
         if (bytes_eq(msg_payload(p->owner), payload))
             return p->owner;
     unused_payloads_free(all, CHECKS_PER_PAYLOAD);
-    struct msg *owner = msg_new(&(struct message_in){.payload = payload}, 0, 0);
+    struct msg *owner = offered ? msg_ref(offered) : msg_new(&(struct message_in){.payload = payload}, 0, 0);
     if (!owner)
         return NULL;
     p = mem_alloc(sizeof *p);
@@ -80,7 +85,7 @@ struct msg *payload_share(struct shard *sh, struct msg *m)
 {
     if (m->shares_payload || !payload_is_large(sh, m->payload_n))
         return m;
-    struct msg *owner = payload_owner_get(sh, msg_payload(m));
+    struct msg *owner = payload_owner_get(sh, msg_payload(m), NULL);
     struct msg *sharing = owner ? msg_new_sharing(m, owner) : NULL;
     if (!sharing)
         return m;
@@ -90,7 +95,10 @@ struct msg *payload_share(struct shard *sh, struct msg *m)
 
 void publication_share_payload(struct shard *sh, struct publication *p)
 {
-    if (!payload_is_large(sh, p->m.payload.n) || !publication_msg(sh, p))
+    if (!payload_is_large(sh, p->m.payload.n))
+        return;
+    struct msg *owner = p->msg ? NULL : payload_owner_get(sh, p->m.payload, NULL);
+    if (!(owner && publication_attach_payload(sh, p, owner)) && !publication_msg(sh, p))
         return;
     p->msg = payload_share(sh, p->msg);
     p->m.topic = msg_topic(p->msg); /* the views may have been those of the earlier message */
@@ -98,14 +106,32 @@ void publication_share_payload(struct shard *sh, struct publication *p)
     p->m.payload = msg_payload(p->msg);
 }
 
-bool publication_attach_payload(struct shard *sh, struct publication *p, struct bytes payload)
+bool publication_attach_payload(struct shard *sh, struct publication *p, struct msg *owner)
 {
-    struct msg *owner = payload_owner_get(sh, payload);
-    struct msg *empty = owner ? publication_msg(sh, p) : NULL;
+    const struct bytes before = p->m.payload;
+    p->m.payload.n = 0;
+    struct msg *empty = publication_msg(sh, p);
     p->msg = empty ? msg_new_sharing(empty, owner) : NULL;
     msg_unref(empty);
-    if (!p->msg)
-        return false;
-    p->m.payload = msg_payload(p->msg);
-    return true;
+    p->m.payload = p->msg ? msg_payload(p->msg) : before;
+    return p->msg != NULL;
+}
+
+struct msg *payload_of_blob_add(struct shard *sh, const uint8_t *blob_id, struct msg *owner)
+{
+    struct msg *shared = msg_ref(payload_owner_get(sh, msg_payload(owner), owner));
+    struct cached_blob *c = &sh->payloads.cached[sh->payloads.cached_next++ % CACHED_BLOBS_MAX];
+    memcpy(c->id, blob_id, BLOB_ID_N);
+    c->owner = shared;
+    msg_unref(owner);
+    return shared;
+}
+
+struct msg *payload_of_blob_find(struct shard *sh, const uint8_t *blob_id)
+{
+    const struct payloads *all = &sh->payloads;
+    for (const struct cached_blob *c = all->cached; c < all->cached + CACHED_BLOBS_MAX; c++)
+        if (c->owner && memcmp(c->id, blob_id, BLOB_ID_N) == 0)
+            return msg_ref(c->owner);
+    return NULL;
 }

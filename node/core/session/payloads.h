@@ -24,7 +24,14 @@ void payloads_tick(struct payloads *all);
 struct msg *payload_share(struct shard *sh, struct msg *m);
 /* Does the same with the message of a publication. */
 void publication_share_payload(struct shard *sh, struct publication *p);
-/* Makes the message of a publication that has neither one nor a payload yet. False: there is no memory. */
-bool publication_attach_payload(struct shard *sh, struct publication *p, struct bytes payload);
+/* Makes the message of a publication that has none yet, with the payload of `owner` (msg_new_owner()). False:
+ * there is no memory. */
+bool publication_attach_payload(struct shard *sh, struct publication *p, struct msg *owner);
+
+/* Takes the caller's reference to an owner that has the bytes of this blob. Returns a reference to the
+ * shard's copy, which may be an older one. */
+struct msg *payload_of_blob_add(struct shard *sh, const uint8_t *blob_id, struct msg *owner);
+/* Returns a reference to the shard's copy of the blob, or NULL. */
+struct msg *payload_of_blob_find(struct shard *sh, const uint8_t *blob_id);
 
 #endif

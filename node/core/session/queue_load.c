@@ -35,14 +35,22 @@ static struct slot *slot_get(struct sendq *q, uint64_t seq)
     return slot->msg || slot->state == SLOT_DONE || slot->state == SLOT_RELEASED ? NULL : slot;
 }
 
-static bool entry_take(struct session *s, struct cursor *c, bool has_blob, uint64_t *last)
+/* owner: see blob_chunk_share(). */
+static bool entry_take(struct session *s, struct cursor *c, bool has_blob, struct msg *owner, uint64_t *last)
 {
     struct chunk_entry e;
     if (!chunk_entry_take(c, session_time_offset(s), &e))
         return false;
     *last = e.seq;
-    if (has_blob)
+    if (owner && !cursor_left(c)) {
+        struct msg *empty = e.msg;
+        e.msg = msg_new_sharing(empty, owner);
+        msg_unref(empty);
+    } else if (has_blob) {
         e.msg = payload_share(s->shard, e.msg);
+    }
+    if (!e.msg)
+        return false;
     struct slot *slot = slot_get(s->q, e.seq);
     if (slot)
         chunk_entry_fill(slot, &e);
@@ -82,9 +90,11 @@ static bool chunk_take(struct session *s, uint64_t first, struct bytes value)
     uint64_t last = first;
     struct buffer expanded = {0};
     const bool is_lost = !value.n && !store_read_has_failed(queue_reader(s));
-    bool good = blob_chunk_expand(queue_reader(s), &value, &expanded) && chunk_open(&c, value);
+    struct msg *owner;
+    bool good = blob_chunk_share(s, &value, &expanded, &owner) && chunk_open(&c, value);
     while (good && cursor_left(&c))
-        good = entry_take(s, &c, expanded.n != 0, &last);
+        good = entry_take(s, &c, expanded.n != 0, owner, &last);
+    msg_unref(owner);
     buffer_fini(&expanded);
     if (!good && !is_lost && stops_at_damage(s))
         return false;

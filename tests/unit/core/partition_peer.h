@@ -31,12 +31,14 @@ static struct {
     } sent[SENT_MAX];           /* to the peer, and not looked at yet */
     struct buffer frame;        /* that the peer is writing */
     unsigned sent_n;
+    size_t largest_batch_bytes;
 } t;
 
 static inline void on_submit(void *ctx, const struct leadership *by, struct store_batch *batch)
 {
     (void)ctx, (void)by;
     t.batch = batch;
+    t.largest_batch_bytes = batch->n > t.largest_batch_bytes ? batch->n : t.largest_batch_bytes;
 }
 
 static inline void frame_note(const struct shard_frame *f)

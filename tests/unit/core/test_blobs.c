@@ -211,6 +211,20 @@ static void a_queue_is_loaded_without_the_head(void **state)
     device_takes(b, 0);
 }
 
+static void a_blob_is_read_once_for_all_its_queues(void **state)
+{
+    struct broker *b = *state;
+    struct client first;
+    device_subscribes(b, 0);
+    device_subscribes(b, 1);
+    broker_commit(b);
+    broker_restart(b);
+    device_open(b, &first, 0, SESSION_PRESENT);
+    blob_row_visit(b, 1, bytes_str("?"));
+    device_takes(b, 1);
+    client_lose(&first);
+}
+
 static void a_failed_batch_leaves_the_blob_as_it_was(void **state)
 {
     struct broker *b = *state;
@@ -268,6 +282,7 @@ int main(void)
         BLOB_TEST(a_blob_that_the_batch_deletes_gets_no_chunk),
         BLOB_TEST(a_blob_with_the_same_hash_and_other_bytes_gets_no_chunk),
         BLOB_TEST(a_queue_is_loaded_without_the_head),
+        BLOB_TEST(a_blob_is_read_once_for_all_its_queues),
         BLOB_TEST(a_failed_batch_leaves_the_blob_as_it_was),
         BLOB_TEST(a_head_forgets_the_chunks_that_are_gone),
         BLOB_TEST(a_full_head_is_followed_by_a_second_blob),

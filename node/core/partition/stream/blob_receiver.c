@@ -48,12 +48,6 @@ void blob_receiver_take(struct blob_receiver *b, struct partition *p, const stru
 bool blob_receiver_attach(struct blob_receiver *b, struct partition *p, uint64_t number,
                           struct publication *pub)
 {
-    struct buffer payload = {0};
-    const bool is_attached = number == b->number && !b->writer.msg &&
-                             blob_writer_read(&b->writer, p, &payload) &&
-                             publication_attach_payload(p->shard, pub, buffer_bytes(&payload));
-    buffer_fini(&payload);
-    if (is_attached)
-        b->writer.msg = msg_ref(pub->msg);
-    return is_attached;
+    return number == b->number && blob_writer_finish(&b->writer, p) &&
+           publication_attach_payload(p->shard, pub, b->writer.owner);
 }

@@ -2,9 +2,8 @@
 #ifndef COVEY_CORE_PARTITION_STREAM_BLOB_RECEIVER_H
 #define COVEY_CORE_PARTITION_STREAM_BLOB_RECEIVER_H
 
-/* Receives a payload in parts (blob_sender.h). The parts go into a blob, and none stays in memory. When the
- * message comes, its payload is read back into the copy that the shard's partitions share. Its queues then
- * find the blob by its content. */
+/* Receives a payload in parts (blob_sender.h), and writes them into a blob. The queues of its message then
+ * find that blob by its content. */
 
 #include "node/core/partition/message.h"
 #include "node/core/session/blobs.h"

@@ -7,22 +7,28 @@
 
 enum { SHARES_MIN = 4 };
 
-bool blob_sender_is_wanted(const struct send_queue *q, const struct entry *e)
+/* Parts cost round trips. They are worth that if the copies for all partitions together exceed the window. */
+bool blob_needs_parts(const struct shard *sh, uint32_t payload_n, uint32_t partitions)
 {
-    const struct shard *sh = q->source->shard;
-    const uint32_t bytes = sh->node->conf.partitions.blob_window_bytes;
-    return e->m->msg->payload_n > bytes && bytes && e->m->msg->qos && !e->goes_whole &&
-           q->destination < DESTINATION_NODE &&
-           sh->partitions->links[q->end.peer].features & RPC_FEATURE_BLOB_PARTS &&
+    const uint32_t window = sh->node->conf.partitions.blob_window_bytes;
+    return payload_n > window / SHARES_MIN && window && (uint64_t)payload_n * partitions > window &&
            !peers_has_old(&sh->node->peers);
 }
 
-/* The blobs of a source share blob_window_bytes. */
-static uint32_t blob_part_bytes(const struct source *s)
+bool blob_sender_is_wanted(const struct send_queue *q, const struct entry *e)
+{
+    const struct shard *sh = q->source->shard;
+    return blob_needs_parts(sh, e->m->msg->payload_n, e->m->partitions) && e->m->msg->qos && !e->goes_whole &&
+           q->destination < DESTINATION_NODE &&
+           sh->partitions->links[q->end.peer].features & RPC_FEATURE_BLOB_PARTS;
+}
+
+struct bytes blob_part_at(const struct source *s, struct bytes payload, uint32_t offset)
 {
     const uint32_t shares = s->blobs > SHARES_MIN ? s->blobs : SHARES_MIN;
     const uint32_t pieces = s->shard->node->conf.partitions.blob_window_bytes / shares / BLOB_PIECE_BYTES;
-    return (pieces ? pieces : 1) * BLOB_PIECE_BYTES;
+    const uint32_t most = (pieces ? pieces : 1) * BLOB_PIECE_BYTES, left = payload.n - offset;
+    return bytes_of(payload.p + offset, left < most ? left : most);
 }
 
 bool blob_sender_step(struct send_queue *q, struct entry *e)
@@ -35,8 +41,7 @@ bool blob_sender_step(struct send_queue *q, struct entry *e)
     b->payload_n = payload.n;
     if (!e->m->payload_hash)
         e->m->payload_hash = blob_hash(payload, 0);
-    const uint32_t most = blob_part_bytes(q->source), left = payload.n - b->sent;
-    const struct bytes part = bytes_of(payload.p + b->sent, left < most ? left : most);
+    const struct bytes part = blob_part_at(q->source, payload, b->sent);
     SEND(q->source->shard, &q->end, blob_part, .number = e->m->number, .hash = e->m->payload_hash,
          .payload_n = payload.n, .offset = b->sent, .part = part);
     b->sent += part.n;

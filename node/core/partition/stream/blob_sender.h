@@ -8,6 +8,11 @@
 
 #include "node/core/partition/stream/entry.h"
 
+/* Whether a payload for so many partitions is stored in parts. */
+bool blob_needs_parts(const struct shard *sh, uint32_t payload_n, uint32_t partitions);
+/* The next part of a payload. The blobs of a source share blob_window_bytes. */
+struct bytes blob_part_at(const struct source *s, struct bytes payload, uint32_t offset);
+
 bool blob_sender_is_wanted(const struct send_queue *q, const struct entry *e);
 /* Begins or continues the blob of the first unsent entry. True: the message can be sent. */
 bool blob_sender_step(struct send_queue *q, struct entry *e);

@@ -160,6 +160,7 @@ static struct stream_message *record_read(const struct source *s, struct bytes v
     m->delayed_id = cursor_left(&c) >= 8 ? be64_get(c.p) : 0;
     m->is_repeat = cursor_left(&c) % 8 != 1;
     m->is_loaded = true;
+    m->partitions = (uint8_t)__builtin_popcountll(to->partitions);
     return m;
 }
 

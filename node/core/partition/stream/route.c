@@ -12,6 +12,8 @@
 #include "node/core/deliver.h"
 #include "node/core/partition/tunnel/state.h"
 #include "node/core/publication.h"
+#include "node/core/session/blobs.h"
+#include "node/core/session/payloads.h"
 #include "node/core/shard_i.h"
 
 /* A source's bytes overstate its memory: they include the outbox, and a message for each destination. */
@@ -57,6 +59,10 @@ static void deliver_at_home(struct partition *home, struct publication *p, struc
         return;
     to->partitions &= ~bit;
     p->hold |= !p->conn;
+    if (unlikely(home->persist.blobs.writers) && p->m.qos && blob_writers_have(home, p->m.payload.n)) {
+        publication_share_payload(home->shard, p);
+        p->hold = 1; /* the next batch refers to the blob, see tunnel/tunnel_blob.h */
+    }
     p->look |= p->m.qos == 1 && p->conn && conn_is_replaying(p->conn) ? DELIVER_REPEAT : 0;
     deliver_to_partition(home, p, pick);
 }

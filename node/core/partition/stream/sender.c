@@ -52,6 +52,7 @@ void source_publish(struct source *s, struct publication *p, const struct destin
     m->is_repeat = p->conn && conn_is_replaying(p->conn);
     m->is_patient = p->look & DELIVER_PACED;
     m->delayed_id = p->delayed_id;
+    m->partitions = (uint8_t)__builtin_popcountll(to->partitions);
     if (by_outbox)
         long_queues_publish(s, p, m, &left);
     const bool has_more = left.partitions || left.peers || left.is_here;

@@ -12,6 +12,7 @@
 #include "node/core/partition/lead_check.h"
 #include "node/core/partition/slices.h"
 #include "node/core/partition/tunnel/hello.h"
+#include "node/core/partition/tunnel/tunnel_blob.h"
 #include "node/core/partition/tunnel/tunnel_out.h"
 #include "node/core/partition/stream/sender.h"
 #include "node/core/roam/leader_notice.h"
@@ -28,8 +29,16 @@
 struct tunnel_input {
     struct list link;
     struct message_judged m; /* verdict.p NULL: the edge has made none */
+    struct tunnel_blob *blob;
     uint8_t bytes[];
 };
+
+static void tunnel_input_free(struct tunnel_input *in, bool was_read)
+{
+    tunnel_blob_release(in->blob, was_read);
+    list_del(&in->link);
+    free(in);
+}
 
 void tunnel_drop(struct tunnel *t)
 {
@@ -38,7 +47,7 @@ void tunnel_drop(struct tunnel *t)
     tunnel_payloads_free(t);
     conn_fini(&t->conn);
     list_each_safe (l, &t->input)
-        free(container_of(l, struct tunnel_input, link));
+        tunnel_input_free(container_of(l, struct tunnel_input, link), false);
     endpoint_close(&sh->partitions->tunnels, &t->end);
     list_del(&t->link);
     list_del(&t->busy_link);
@@ -268,10 +277,9 @@ static void input_feed(struct tunnel *t)
 {
     list_each_safe (l, &t->input) {
         struct tunnel_input *in = container_of(l, struct tunnel_input, link);
-        if (t->conn.read_paused || !packet_feed(t, &in->m))
+        if (t->conn.read_paused || !tunnel_blob_step(&in->blob, t, &in->m) || !packet_feed(t, &in->m))
             return;
-        list_del(&in->link);
-        free(in);
+        tunnel_input_free(in, true);
     }
     if (t->conn_end && !t->conn.read_paused && partition_lead_check(t->partition))
         conn_on_lost(&t->conn, (enum conn_end)t->conn_end);
@@ -296,11 +304,16 @@ static void input_take(struct tunnel *t, const struct message_judged *m)
     if (t->conn.state == CONN_CLOSING || t->conn_end || !m->packet.packet.n)
         return;
     t->conn.shard->partitions->traffic[t->end.peer].received += m->packet.packet.p[0] >> 4 == PACKET_PUBLISH;
-    if ((list_is_empty(&t->input) || may_pass(t, &m->packet)) && !t->conn.read_paused && packet_feed(t, m))
+    if (unlikely(m->packet.packet.n > t->conn.shard->node->conf.partitions.blob_window_bytes) &&
+        tunnel_blob_is_wanted(t, m))
+        conn_mark_dirty(&t->conn);
+    else if ((list_is_empty(&t->input) || may_pass(t, &m->packet)) && !t->conn.read_paused &&
+             packet_feed(t, m))
         return;
     struct tunnel_input *in = mem_alloc(sizeof *in + m->packet.packet.n + m->verdict.n);
     uint8_t *at = in->bytes;
     in->m = *m;
+    in->blob = NULL;
     in->m.packet.packet = bytes_keep(&at, m->packet.packet);
     if (m->verdict.p)
         bytes_put(at, m->verdict);

@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A blob in parts: how a stream sends and receives it, and how a publisher's own partition stores it. */
+#include "tests/unit/core/partition_peer.h"
+
+#include "node/core/session/blobs.h"
+#include "proto/rpc/version.h"
+
+enum { PARTS = 3, IMAGE_BYTES = PARTS * BLOB_PIECE_BYTES, ROWS_OF_BLOB = 1 + PARTS, SWEEP_MS = 1500 };
+
+static uint8_t image[IMAGE_BYTES];
+
+static int parts_setup(void **state)
+{
+    setup(state);
+    t.b->node->conf.blob_bytes = 4096;
+    t.b->node->conf.partitions.blob_window_bytes = BLOB_PIECE_BYTES;
+    t.b->sh->partitions->links[PEER].features = RPC_FEATURE_BLOB_PARTS;
+    for (size_t i = 0; i < IMAGE_BYTES; i++)
+        image[i] = (uint8_t)(i % 251);
+    peer_lead();
+    tunnel_subscribe('t', 1);
+    commit();
+    time_pass(BARRIER_MS + WHEEL_TICK_MS);
+    t.sent_n = 0;
+    return 0;
+}
+
+/* With QoS 1. As a changed packet it is one of MQTT 5, and so can have an expiry. */
+static void image_publish(char topic, uint8_t expiry_s)
+{
+    enum { BODY = 11 + IMAGE_BYTES };
+    const uint8_t header[] = {PACKET_PUBLISH << 4 | 2, 0x80 | (BODY & 0x7f), 0x80 | (BODY >> 7 & 0x7f),
+                              BODY >> 14};
+    const uint8_t fields[] = {0, 1, (uint8_t)topic, 0, 1, 5, 2, 0, 0, 0, expiry_s};
+    struct buffer packet = {0};
+    buffer_put(&packet, bytes_of(header, sizeof header));
+    buffer_put(&packet, bytes_of(fields, sizeof fields));
+    buffer_put(&packet, bytes_of(image, IMAGE_BYTES));
+    PEER_SEND(judged, TUNNEL, .packet.packet = buffer_bytes(&packet), .verdict = bytes_str("\3"));
+    buffer_fini(&packet);
+}
+
+static uint64_t rows_after_sweep(void)
+{
+    time_pass(SWEEP_MS);
+    commit();
+    return store_count(t.rows, STORE_BLOBS);
+}
+
+/* ---- sending ---- */
+
+static void part_ack(bool is_refused)
+{
+    const struct shard_message m = sent_take(MESSAGE_BLOB_PART, 0);
+    assert_int_equal(m.blob_part.part.n, BLOB_PIECE_BYTES);
+    PEER_SEND(blob_ack, m.id, .number = m.blob_part.number, .is_refused = is_refused);
+}
+
+static void each_part_renews_the_timeout(void **state)
+{
+    (void)state;
+    image_publish('u', 100);
+    for (int i = 0; i < PARTS; i++) {
+        time_pass(FORWARD_MS * 2 / 3);
+        part_ack(false);
+    }
+    assert_true(sent_take(MESSAGE_PUBLISH, 0).publish.has_blob);
+    assert_int_equal(broker_count(t.b, C_STREAM_SPILLED), 0);
+}
+
+static void after_a_refused_part_the_message_goes_whole(void **state)
+{
+    (void)state;
+    image_publish('u', 100);
+    part_ack(true);
+    assert_int_equal(sent_take(MESSAGE_PUBLISH, 0).publish.envelope.payload.n, IMAGE_BYTES);
+}
+
+static void an_expired_message_cancels_its_blob(void **state)
+{
+    (void)state;
+    image_publish('u', 1);
+    part_ack(false);
+    t.sent_n = 0;
+    time_pass(2000);
+    const struct shard_message m = sent_take(MESSAGE_BLOB_PART, 0);
+    assert_true(m.id && !m.blob_part.part.n);
+    assert_int_equal(sent_take(MESSAGE_PUBLISH, 0).id, 0);
+    assert_int_equal(broker_count(t.b, C_DROPPED_EXPIRED), 1);
+    assert_true(packet_was_sent(PACKET_PUBACK));
+}
+
+/* ---- receiving ---- */
+
+/* Returns false if the part is refused. */
+static bool part_send(uint64_t stream, uint32_t index)
+{
+    const uint32_t offset = index * BLOB_PIECE_BYTES;
+    if (!index)
+        PEER_SEND(stream_open, stream, .to = lead, .source = stream);
+    PEER_SEND(blob_part, stream, .number = 1, .hash = 1, .payload_n = IMAGE_BYTES, .offset = offset,
+              .part = bytes_of(image + offset, BLOB_PIECE_BYTES));
+    commit();
+    const struct shard_message m = sent_take(MESSAGE_BLOB_ACK, 0);
+    assert_int_equal(m.id, stream);
+    return !m.blob_ack.is_refused;
+}
+
+static void a_cancelled_blob_is_deleted(void **state)
+{
+    (void)state;
+    assert_true(part_send(STREAM, 0));
+    assert_int_equal(rows_after_sweep(), 2);
+    PEER_SEND(blob_part, STREAM, .part = bytes_str(""));
+    assert_int_equal(rows_after_sweep(), 0);
+}
+
+static void a_full_store_refuses_the_part_and_deletes_the_blob(void **state)
+{
+    (void)state;
+    assert_true(part_send(STREAM, 0));
+    partition_set_room(t.b->sh, &lead, PARTITION_IS_FULL);
+    assert_false(part_send(STREAM, 1));
+    assert_int_equal(rows_after_sweep(), 0);
+}
+
+static void payloads_with_the_same_hash_keep_their_own_bytes(void **state)
+{
+    struct partition *p = t.b->sh->partitions->led[0];
+    (void)state;
+    for (uint64_t stream = STREAM; stream < STREAM + 2; stream++) {
+        image[IMAGE_BYTES / 2]++;
+        for (uint32_t i = 0; i < PARTS; i++)
+            assert_true(part_send(stream, i));
+        assert_true(blob_writer_finish(p->persist.blobs.writers, p));
+        assert_memory_equal(p->persist.blobs.writers->owner->data, image, IMAGE_BYTES);
+    }
+}
+
+/* ---- the publisher's own partition ---- */
+
+static void no_batch_has_more_than_a_part(void **state)
+{
+    (void)state;
+    image_publish('t', 100);
+    tunnel_publish('u', 1);
+    assert_int_equal(sent_take(MESSAGE_PUBLISH, 0).id, 0);
+    commit();
+    assert_in_range(t.largest_batch_bytes, BLOB_PIECE_BYTES, BLOB_PIECE_BYTES + 1000);
+    assert_int_not_equal(sent_take(MESSAGE_PUBLISH, 0).id, 0);
+    assert_int_equal(store_count(t.rows, STORE_QUEUE), 1);
+    assert_int_equal(rows_after_sweep(), ROWS_OF_BLOB);
+}
+
+static void the_blob_of_a_broken_tunnel_is_deleted(void **state)
+{
+    (void)state;
+    image_publish('t', 100);
+    PEER_SEND(edge_reset, TUNNEL, 0);
+    commit();
+    assert_int_equal(store_count(t.rows, STORE_BLOBS), 2);
+    assert_int_equal(rows_after_sweep(), 0);
+}
+
+static void a_packet_waits_for_room_without_its_blob(void **state)
+{
+    (void)state;
+    image_publish('t', 100);
+    partition_set_room(t.b->sh, &lead, PARTITION_IS_FULL);
+    commit();
+    assert_int_equal(rows_after_sweep(), 0);
+    assert_int_equal(store_count(t.rows, STORE_QUEUE), 0);
+    partition_set_room(t.b->sh, &lead, PARTITION_HAS_ROOM);
+    turn();
+    commit();
+    assert_int_equal(store_count(t.rows, STORE_QUEUE), 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(each_part_renews_the_timeout, parts_setup, teardown),
+        cmocka_unit_test_setup_teardown(after_a_refused_part_the_message_goes_whole, parts_setup, teardown),
+        cmocka_unit_test_setup_teardown(an_expired_message_cancels_its_blob, parts_setup, teardown),
+        cmocka_unit_test_setup_teardown(a_cancelled_blob_is_deleted, parts_setup, teardown),
+        cmocka_unit_test_setup_teardown(a_full_store_refuses_the_part_and_deletes_the_blob, parts_setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(payloads_with_the_same_hash_keep_their_own_bytes, parts_setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(no_batch_has_more_than_a_part, parts_setup, teardown),
+        cmocka_unit_test_setup_teardown(the_blob_of_a_broken_tunnel_is_deleted, parts_setup, teardown),
+        cmocka_unit_test_setup_teardown(a_packet_waits_for_room_without_its_blob, parts_setup, teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
