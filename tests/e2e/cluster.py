@@ -11,8 +11,6 @@ import json
 import os
 
 from harness import START_SECONDS_MAX, Case, Node, Port, scratch, until
-from programs import program
-from sanitizers import is_sanitized
 
 
 @functools.lru_cache(None)
@@ -22,12 +20,6 @@ def secret():
     with open(path, "w", encoding="utf-8", opener=lambda p, f: os.open(p, f, 0o600)) as file:
         file.write(f"a secret for the tests of process {os.getpid()}, not for use\n")
     return path
-
-
-def bulk_timeouts() -> dict[str, object]:
-    """Settings for a test that moves tens of megabytes at once. Under TSan, copying them outlasts the default timeouts."""
-    slow = {"cluster.forward_timeout": "60s", "cluster.silence": "30s", "cluster.suspicion_multiplier": 20}
-    return slow if is_sanitized(program(), ("tsan",)) else {}
 
 
 class Cluster:

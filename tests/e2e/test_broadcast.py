@@ -4,7 +4,7 @@ import itertools
 import random
 from collections.abc import Iterable
 
-from cluster import Cluster, bulk_timeouts
+from cluster import Cluster
 from harness import RELEASE_0_2_0, Node, released, until
 from partitions import Device, run
 from test_backup import BackupCase
@@ -32,7 +32,7 @@ class Broadcast(BackupCase):
 
     def broadcast_without_election(self, size: int) -> tuple[Cluster, Device]:
         """Three nodes after a broadcast, and a client that has been connected meanwhile."""
-        nodes, other = self.replicated(bulk_timeouts(), disk=self.quiet_disk()), Device("other", 1)
+        nodes, other = self.replicated(disk=self.quiet_disk()), Device("other", 1)
         other.connect(nodes[1])
         self.addCleanup(other.leave)
         self.await_spread(nodes)

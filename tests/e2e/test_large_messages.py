@@ -7,9 +7,11 @@ import unittest
 
 import netns
 from cluster import Cluster
-from harness import RELEASE, RELEASE_0_2_0, Node, release_build, released, series_size, until, wire
+from harness import RELEASE, RELEASE_0_2_0, Node, released, series_size, until, wire
 from partitions import STORED, Device, local_sessions, run
 from test_backup import BackupCase, figures
+from test_broadcast import blobs, figure
+from test_kept_defaults import RELEASE_0_4_0
 
 QUOTA = 0x97
 LARGE: dict[str, object] = {"mqtt.max_packet_size": "256MB", "mqtt.max_mqueue_bytes": 0}
@@ -38,9 +40,7 @@ class AboveAnEntry(LargeCase):
         self.failover_and_backup(17_000_000)
 
     @unittest.skipUnless(series_size(0, 1), "only in the long series")
-    @release_build
     def test_so_does_one_of_200_mb(self) -> None:
-        """Under a sanitizer, a node is busy with it for longer than the others wait for a leader."""
         self.failover_and_backup(200_000_000)
 
     def failover_and_backup(self, size: int) -> None:
@@ -117,6 +117,34 @@ class ForAFleet(LargeCase):
         self.assertEqual([client.recv(wire.PUBACK).reason for client in (other, publisher, publisher)], [0, 0, 0])
         for name in names:
             self.expect(nodes[2], name, b"other", payload, b"own")
+
+    def test_a_blob_that_a_failover_cuts_off_is_sent_again_and_deleted(self) -> None:
+        nodes, payload = self.replicated({**LARGE, "node.workers": 4}, disk=self.quiet_disk()), payload_of(3_000_000)
+        self.await_spread(nodes)
+        self.away(nodes[0], "device", "fleet", 1)
+        self.connected(nodes[0]).publish("fleet", b"first", qos=1)
+        *others, leader = sorted(nodes, key=lambda node: figure(node, "messages.stored", "broker", "metrics"))
+        publisher = self.connected(others[0], timeout=120).send(wire.publish("fleet", payload, 1, 1))
+        self.assertTrue(any(blobs([leader], "stored") for _ in range(100_000)))     # until() would miss the moment
+        leader.kill()
+        self.assertEqual(publisher.recv(wire.PUBACK).reason, 0)
+        self.expect(others[1], "device", b"first", payload)
+        self.connected(others[1], "device")     # the clean start discards a duplicate
+        until(lambda: blobs(others, "deleted") >= max(1, blobs(others, "stored")), 60, nodes.log)
+
+    def test_it_reaches_the_leaders_and_edges_of_release_0_4_0(self) -> None:
+        nodes: Cluster = self.cluster(3, {**REFUSE, **LARGE}, start=False, disk=self.quiet_disk())
+        payload, names = payload_of(1_100_000), [f"device{n}" for n in range(9)]
+        nodes[2].program = released(RELEASE_0_4_0)
+        nodes.start().await_state("safe")
+        self.await_spread(nodes)
+        for name in names:
+            self.away(nodes[1], name, "fleet", 1)
+        self.connected(nodes[0], timeout=120).publish("fleet", payload, qos=1)
+        nodes[0].kill()     # so that 0.4.0 also leads partitions whose blobs came in parts
+        nodes.await_state("degraded")
+        for number, name in enumerate(names):
+            self.expect(nodes[1 + number % 2], name, payload)
 
 
 class OnOneNode(LargeCase):
