@@ -37,6 +37,14 @@ enum err pieces_join(struct buffer *out, struct store_reader *reader, enum store
     return e == ERR_NOTFOUND ? OK : e;
 }
 
+void pieces_put_one(struct store_batch *batch, enum store_table t, struct bytes key, uint32_t number,
+                    struct bytes piece)
+{
+    uint8_t room[KEY_ROOM];
+    store_batch_add(batch, &(struct store_op){piece.n ? STORE_PUT : STORE_DEL, STORE_PIECES,
+                                              piece_key(room, t, key, number), piece});
+}
+
 static bool is_to_split(const struct pieces_conf *conf, const struct store_op *op)
 {
     return op->value.n > conf->whole_max && op->key.n + PIECES_KEY_EXTRA <= conf->key_max;
@@ -68,14 +76,12 @@ static enum err stored_delete(struct split *s, const struct store_op *op)
 
 static void pieces_write(struct split *s, const struct store_op *put, enum store_op_kind kind)
 {
-    uint8_t room[KEY_ROOM];
     const uint32_t most = s->conf->piece_bytes;
     for (uint32_t at = 0; at < put->value.n; at += most) {
         const struct bytes piece =
             bytes_of(put->value.p + at, put->value.n - at < most ? put->value.n - at : most);
-        store_batch_add(&s->out, &(struct store_op){kind, STORE_PIECES,
-                                                    piece_key(room, put->table, put->key, at / most),
-                                                    kind == STORE_PUT ? piece : bytes_of(NULL, 0)});
+        pieces_put_one(&s->out, put->table, put->key, at / most,
+                       kind == STORE_PUT ? piece : bytes_of(NULL, 0));
     }
 }
 

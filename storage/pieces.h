@@ -24,6 +24,10 @@ struct pieces_conf {
 /* Rewrites a batch that has no conditions. The reader's snapshot has all batches before it. */
 MUST_USE enum err pieces_split(struct store_batch *batch, struct store_reader *reader,
                                const struct pieces_conf *conf);
+/* For a caller that writes the pieces of an empty record itself, over several batches. They may differ in
+ * length. An empty piece is deleted. */
+void pieces_put_one(struct store_batch *batch, enum store_table t, struct bytes key, uint32_t number,
+                    struct bytes piece);
 /* For store.c: appends the pieces of an empty record, if it has any. */
 MUST_USE enum err pieces_join(struct buffer *out, struct store_reader *reader, enum store_table t,
                               struct bytes key);

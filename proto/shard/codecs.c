@@ -108,6 +108,16 @@ CODEC judged_codec(struct codec *c, struct message_judged *m)
     packet_codec(c, &m->packet);
 }
 
+CODEC packet_part_codec(struct codec *c, struct message_packet_part *m)
+{
+    enum { PACKET_SIZE_END = (1 << 28) + 5 };
+    body_u32(c, &m->size);
+    body_u32(c, &m->offset);
+    judged_codec(c, &m->judged);
+    c->is_malformed |=
+        m->size >= PACKET_SIZE_END || (uint64_t)m->offset + m->judged.packet.packet.n > m->size;
+}
+
 CODEC withheld_codec(struct codec *c, struct message_withheld *m)
 {
     number_u64(c, &m->packet_id);

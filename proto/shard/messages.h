@@ -136,6 +136,12 @@ struct message_judged {
     struct message_packet packet;
     struct bytes verdict; /* see node/core/access/verdicts.h */
 };
+/* A part of a large PUBLISH. The leader asks for the next one with a credit. No other packet comes between
+ * the parts. Needs RPC_FEATURE_BLOB_PARTS. */
+struct message_packet_part {
+    uint32_t size, offset;        /* of the whole packet, and in it */
+    struct message_judged judged; /* its packet has only the bytes of this part */
+};
 
 /* The edge has not passed a message on, because the client may not have it. */
 struct message_withheld {
@@ -384,7 +390,8 @@ struct message_history_page {
     X(59, PAYLOAD_DROP, payload_drop, empty)                 \
     X(60, RECLAIM, reclaim, empty)                           \
     X(61, BLOB_PART, blob_part, blob_part)                   \
-    X(62, BLOB_ACK, blob_ack, blob_ack)
+    X(62, BLOB_ACK, blob_ack, blob_ack)                      \
+    X(63, PACKET_PART, packet_part, packet_part)
 
 enum message_kind {
 #define X(number, KIND, name, type) MESSAGE_##KIND = (number),

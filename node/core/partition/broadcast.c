@@ -5,6 +5,7 @@
 #include "node/core/partition/message.h"
 #include "node/core/partition/slices.h"
 #include "node/core/partition/stream/outbox.h"
+#include "node/core/partition/tunnel/tunnel_out.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session_load.h"
 #include "node/route/subs_walk.h"
@@ -16,6 +17,7 @@ enum {
     /* Looking at so many subscriptions, or copying so many bytes, costs about as much as a delivery. */
     SUBS_A_DELIVERY = 16,
     BYTES_A_DELIVERY = 1024,
+    SLICES_AT_ONCE_MAX = 8,
 };
 
 struct broadcast {
@@ -82,11 +84,13 @@ void broadcasts_drop(struct partition *p)
 
 /* ---- delivering ---- */
 
-/* Returns the work that it took. The queue of an offline session only refers to a large payload. */
+/* Returns the work that it took. A queue, and a tunnel that shares payloads, only refer to a large payload.
+ */
 static uint32_t broadcast_give(struct broadcast *b, struct session *s)
 {
     const uint32_t blob_bytes = s->shard->node->conf.blob_bytes, bytes = b->p.msg->payload_n;
-    const bool is_copied = s->conn || !blob_bytes || bytes < blob_bytes;
+    const bool is_copied =
+        (s->conn && !tunnel_shares(tunnel_of(s->conn), bytes)) || !blob_bytes || bytes < blob_bytes;
     b->p.m = msg_view(b->p.msg, s->shard->wall_ms);
     publication_encode_anew(&b->p);
     return 1 + deliver_merged(s->shard, &b->p, s) / SUBS_A_DELIVERY +
@@ -227,11 +231,20 @@ void broadcasts_spill(struct partition *p)
             broadcast_store(p, broadcast_of(l));
 }
 
+/* The row of a broadcast has the whole payload. For a large one, that holds the partition up for longer than
+ * a few slices in one turn. */
+static int64_t work_at_once(const struct shard *sh, const struct publication *p)
+{
+    const uint32_t window = sh->node->conf.partitions.blob_window_bytes;
+    const int64_t slices = p->m.payload.n > window && window && p->m.qos ? 1 + p->m.payload.n / window : 1;
+    return (slices < SLICES_AT_ONCE_MAX ? slices : SLICES_AT_ONCE_MAX) * slice_size(sh);
+}
+
 /* True: the message has become a broadcast, and counts as received. False: its subscribers have caught up. */
 static bool broadcast_takes(struct partition *to, struct publication *p, const struct match *match)
 {
     struct shard *sh = to->shard;
-    if (likely(subscribers_catch_up(to, p, match, slice_size(sh))))
+    if (likely(subscribers_catch_up(to, p, match, work_at_once(sh, p))))
         return false;
     if ((p->m.qos && !members_read_broadcasts(sh)) || !publication_msg(sh, p)) {
         subscribers_catch_up(to, p, match, INT64_MAX);

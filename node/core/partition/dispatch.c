@@ -458,6 +458,7 @@ static void (*const handlers[MESSAGE_KINDS])(struct shard *sh, const struct shar
     [MESSAGE_LEAVE] = consumer_on_message,
     [MESSAGE_JOB] = member_on_message,
     [MESSAGE_BACKLOG_RESET] = member_on_message,
+    [MESSAGE_PACKET_PART] = tunnel_on_message,
     [MESSAGE_JUDGED] = tunnel_on_message,
     [MESSAGE_WITHHELD] = tunnel_on_message,
     [MESSAGE_ACL_DIGEST] = acl_digests_on_message,

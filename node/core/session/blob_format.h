@@ -15,4 +15,9 @@ static inline uint64_t blob_hash(struct bytes payload, uint8_t shard)
     return hash_bytes(payload.p, payload.n, shard);
 }
 
+static inline struct bytes blob_piece_of(struct bytes payload, size_t at)
+{
+    return bytes_of(payload.p + at, payload.n - at < BLOB_PIECE_BYTES ? payload.n - at : BLOB_PIECE_BYTES);
+}
+
 #endif

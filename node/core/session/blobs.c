@@ -72,11 +72,6 @@ void blob_id_make(uint8_t id[BLOB_ID_N], struct bytes payload, uint8_t shard, ui
     blob_id_put(id, blob_hash(payload, shard), shard, random);
 }
 
-static struct bytes blob_piece_of(struct bytes payload, size_t at)
-{
-    return bytes_of(payload.p + at, payload.n - at < BLOB_PIECE_BYTES ? payload.n - at : BLOB_PIECE_BYTES);
-}
-
 static void blob_part_put(struct store_batch *b, const uint8_t *id, size_t offset, struct bytes part)
 {
     uint8_t key[BLOB_KEY_MAX];

@@ -2,6 +2,7 @@
 /* A blob in parts: how a stream sends and receives it, and how a publisher's own partition stores it. */
 #include "tests/unit/core/partition_peer.h"
 
+#include "node/core/partition/stream/entry.h"
 #include "node/core/session/blobs.h"
 #include "proto/rpc/version.h"
 
@@ -12,6 +13,7 @@ static uint8_t image[IMAGE_BYTES];
 static int parts_setup(void **state)
 {
     setup(state);
+    t.b->node->conf.partitions.piece_bytes = BLOB_PIECE_BYTES;
     t.b->node->conf.blob_bytes = 4096;
     t.b->node->conf.partitions.blob_window_bytes = BLOB_PIECE_BYTES;
     t.b->sh->partitions->links[PEER].features = RPC_FEATURE_BLOB_PARTS;
@@ -25,18 +27,21 @@ static int parts_setup(void **state)
     return 0;
 }
 
-/* With QoS 1. As a changed packet it is one of MQTT 5, and so can have an expiry. */
-static void image_publish(char topic, uint8_t expiry_s)
+/* As a changed packet it is one of MQTT 5, and so can have an expiry. */
+static void image_publish(char topic, uint8_t qos, uint8_t expiry_s)
 {
     enum { BODY = 11 + IMAGE_BYTES };
-    const uint8_t header[] = {PACKET_PUBLISH << 4 | 2, 0x80 | (BODY & 0x7f), 0x80 | (BODY >> 7 & 0x7f),
+    const uint8_t header[] = {PACKET_PUBLISH << 4 | qos << 1, 0x80 | (BODY & 0x7f), 0x80 | (BODY >> 7 & 0x7f),
                               BODY >> 14};
     const uint8_t fields[] = {0, 1, (uint8_t)topic, 0, 1, 5, 2, 0, 0, 0, expiry_s};
     struct buffer packet = {0};
     buffer_put(&packet, bytes_of(header, sizeof header));
     buffer_put(&packet, bytes_of(fields, sizeof fields));
     buffer_put(&packet, bytes_of(image, IMAGE_BYTES));
-    PEER_SEND(judged, TUNNEL, .packet.packet = buffer_bytes(&packet), .verdict = bytes_str("\3"));
+    for (uint32_t at = 0; at < packet.n; at += BLOB_PIECE_BYTES)
+        PEER_SEND(packet_part, TUNNEL, .size = (uint32_t)packet.n, .offset = at,
+                  .judged = {.packet.packet = blob_piece_of(buffer_bytes(&packet), at),
+                             .verdict = bytes_str("\3")});
     buffer_fini(&packet);
 }
 
@@ -59,7 +64,7 @@ static void part_ack(bool is_refused)
 static void each_part_renews_the_timeout(void **state)
 {
     (void)state;
-    image_publish('u', 100);
+    image_publish('u', 1, 100);
     for (int i = 0; i < PARTS; i++) {
         time_pass(FORWARD_MS * 2 / 3);
         part_ack(false);
@@ -71,7 +76,7 @@ static void each_part_renews_the_timeout(void **state)
 static void after_a_refused_part_the_message_goes_whole(void **state)
 {
     (void)state;
-    image_publish('u', 100);
+    image_publish('u', 1, 100);
     part_ack(true);
     assert_int_equal(sent_take(MESSAGE_PUBLISH, 0).publish.envelope.payload.n, IMAGE_BYTES);
 }
@@ -79,7 +84,7 @@ static void after_a_refused_part_the_message_goes_whole(void **state)
 static void an_expired_message_cancels_its_blob(void **state)
 {
     (void)state;
-    image_publish('u', 1);
+    image_publish('u', 1, 1);
     part_ack(false);
     t.sent_n = 0;
     time_pass(2000);
@@ -142,7 +147,7 @@ static void payloads_with_the_same_hash_keep_their_own_bytes(void **state)
 static void no_batch_has_more_than_a_part(void **state)
 {
     (void)state;
-    image_publish('t', 100);
+    image_publish('t', 1, 100);
     tunnel_publish('u', 1);
     assert_int_equal(sent_take(MESSAGE_PUBLISH, 0).id, 0);
     commit();
@@ -155,7 +160,7 @@ static void no_batch_has_more_than_a_part(void **state)
 static void the_blob_of_a_broken_tunnel_is_deleted(void **state)
 {
     (void)state;
-    image_publish('t', 100);
+    image_publish('t', 1, 100);
     PEER_SEND(edge_reset, TUNNEL, 0);
     commit();
     assert_int_equal(store_count(t.rows, STORE_BLOBS), 2);
@@ -165,7 +170,7 @@ static void the_blob_of_a_broken_tunnel_is_deleted(void **state)
 static void a_packet_waits_for_room_without_its_blob(void **state)
 {
     (void)state;
-    image_publish('t', 100);
+    image_publish('t', 1, 100);
     partition_set_room(t.b->sh, &lead, PARTITION_IS_FULL);
     commit();
     assert_int_equal(rows_after_sweep(), 0);
@@ -174,6 +179,47 @@ static void a_packet_waits_for_room_without_its_blob(void **state)
     turn();
     commit();
     assert_int_equal(store_count(t.rows, STORE_QUEUE), 1);
+}
+
+/* ---- the outbox ---- */
+
+static void leader_change(void)
+{
+    t.rows = store_mem_clone(t.rows);
+    partition_open(t.b->sh, &lead, t.rows, ROWS_UNCHECKED, 4 << 20);
+    t.sent_n = 0;
+    turn();
+    commit();
+}
+
+static void the_next_leader_sends_a_record_that_was_stored_in_parts(void **state)
+{
+    (void)state;
+    image_publish('u', 2, 100);
+    commit();
+    assert_in_range(t.largest_batch_bytes, BLOB_PIECE_BYTES, BLOB_PIECE_BYTES + 1000);
+    leader_change();
+    const struct stream_message *loaded =
+        entry_of(t.b->sh->partitions->led[0]->source.send_queues[1]->unsent.next)->m;
+    assert_true(bytes_eq(msg_payload(loaded->msg), bytes_of(image, IMAGE_BYTES)));
+    assert_false(loaded->is_repeat || loaded->delayed_id);
+    part_ack(true);
+    const struct shard_message m = sent_take(MESSAGE_PUBLISH, 0);
+    PEER_SEND(answer, m.id, .number = m.publish.number);
+    commit();
+    assert_int_equal(store_count(t.rows, STORE_HANDOFF) + store_count(t.rows, STORE_PIECES), 0);
+}
+
+static void the_next_leader_deletes_a_draft(void **state)
+{
+    (void)state;
+    t.b->sh->partitions->holds_tunnels = true;
+    image_publish('u', 2, 100);
+    commit();
+    assert_int_equal(store_count(t.rows, STORE_PIECES), 1 + PARTS + 1);
+    leader_change();
+    assert_int_equal(sent_take(MESSAGE_STREAM_OPEN, 0).id, 0);
+    assert_int_equal(store_count(t.rows, STORE_HANDOFF) + store_count(t.rows, STORE_PIECES), 0);
 }
 
 int main(void)
@@ -190,6 +236,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(no_batch_has_more_than_a_part, parts_setup, teardown),
         cmocka_unit_test_setup_teardown(the_blob_of_a_broken_tunnel_is_deleted, parts_setup, teardown),
         cmocka_unit_test_setup_teardown(a_packet_waits_for_room_without_its_blob, parts_setup, teardown),
+        cmocka_unit_test_setup_teardown(the_next_leader_sends_a_record_that_was_stored_in_parts, parts_setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(the_next_leader_deletes_a_draft, parts_setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -74,6 +74,8 @@ static void routes_and_streams_pin(void)
     PIN(HEAD("3d", "00", "02", "12") U64("09") "00000005000000036263", blob_part, .number = 2, .hash = 9,
         .payload_n = 5, .offset = 3, .part = bc);
     PIN(HEAD("3e", "01", "02", "00"), blob_ack, .number = 2, .is_refused = true);
+    PIN(HEAD("3f", "01", "02", "0e") "0000000500000003000000016161", packet_part, .size = 5, .offset = 3,
+        .judged = {{true, 2, a}, a});
     PIN(HEAD("06", "97", "02", "00"), answer, .number = 2, .reason = 0x97);
     PIN(HEAD("07", "00", "00", "00"), stream_reset, 0);
 }

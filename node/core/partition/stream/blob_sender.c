@@ -27,7 +27,7 @@ struct bytes blob_part_at(const struct source *s, struct bytes payload, uint32_t
 {
     const uint32_t shares = s->blobs > SHARES_MIN ? s->blobs : SHARES_MIN;
     const uint32_t pieces = s->shard->node->conf.partitions.blob_window_bytes / shares / BLOB_PIECE_BYTES;
-    const uint32_t most = (pieces ? pieces : 1) * BLOB_PIECE_BYTES, left = payload.n - offset;
+    const uint32_t most = (pieces && offset ? pieces : 1) * BLOB_PIECE_BYTES, left = payload.n - offset;
     return bytes_of(payload.p + offset, left < most ? left : most);
 }
 

@@ -10,7 +10,8 @@
 
 /* Whether a payload for so many partitions is stored in parts. */
 bool blob_needs_parts(const struct shard *sh, uint32_t payload_n, uint32_t partitions);
-/* The next part of a payload. The blobs of a source share blob_window_bytes. */
+/* The next part of a payload. The blobs of a source share blob_window_bytes. The first part is small, because
+ * more blobs may begin in the same turn. */
 struct bytes blob_part_at(const struct source *s, struct bytes payload, uint32_t offset);
 
 bool blob_sender_is_wanted(const struct send_queue *q, const struct entry *e);

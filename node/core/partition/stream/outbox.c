@@ -3,10 +3,12 @@
 
 #include <stdlib.h>
 
+#include "node/core/session/blob_format.h"
 #include "node/core/session/persist.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
 #include "proto/mqtt/msg.h"
+#include "storage/pieces.h"
 #include "storage/walk.h"
 
 #define LOCAL_PREFIX "outbox/"
@@ -16,6 +18,8 @@ enum {
     LOCAL_HEAD_BYTES = sizeof LOCAL_PREFIX - 1 + 1 + 8,
     KEY_BYTES_MAX = LOCAL_HEAD_BYTES + NUMBERS_BYTES,
     BYTES_A_RECORD = 1024, /* copying so many costs about as much as loading a record */
+    TRAILER_BYTES_MAX = 8 + 1,
+    BYTES_A_NUMBER = 8, /* a source gives out less than one number while it stores so many bytes of a draft */
 };
 
 size_t pick_size(const struct pick *pick)
@@ -74,30 +78,138 @@ static struct outbox_record *record_new(struct source *s, uint64_t number, uint6
     return mem_dup(&(struct outbox_record){1, number, own, batch}, sizeof(struct outbox_record));
 }
 
-struct outbox_record *outbox_put(struct source *s, const struct stream_message *m,
-                                 const struct destinations *to, bool was_sent)
+static uint32_t record_members(const struct destinations *to)
 {
-    struct partition *p = s->partition;
+    return (uint32_t)__builtin_popcountll(to->peers) + to->is_here;
+}
+
+/* The header of a record is all that comes before the payload. */
+static size_t outbox_header_size(const struct stream_message *m, const struct destinations *to)
+{
+    return 8 + 1 + 8 * record_members(to) + pick_size(&m->pick) + msg_record_size(m->msg) - m->msg->payload_n;
+}
+
+static uint8_t *outbox_header_put(uint8_t *at, const struct source *s, const struct stream_message *m,
+                                  const struct destinations *to)
+{
     const struct peer_link *links = s->shard->partitions->links;
-    struct outbox_record *r = record_new(s, m->number, ++s->number, p ? p->batches_sealed + 1 : 1);
-    uint32_t members = (uint32_t)__builtin_popcountll(to->peers) + to->is_here;
-    const bool is_new = !was_sent && !m->is_repeat;
-    size_t n = 8 + 1 + 8 * members + pick_size(&m->pick) + msg_record_size(m->msg) + (m->delayed_id ? 8 : 0) +
-               is_new;
-    uint8_t key[KEY_BYTES_MAX];
-    uint8_t *value = p ? store_batch_reserve(&p->persist.ops, STORE_HANDOFF, key_of(key, s, r), (uint32_t)n)
-                       : mem_alloc(n);
-    uint8_t *at = be64_put(value, to->partitions);
-    *at++ = (uint8_t)members;
+    at = be64_put(at, to->partitions);
+    *at++ = (uint8_t)record_members(to);
     for (uint64_t left = to->peers; left; left &= left - 1)
         at = be64_put(at, links[__builtin_ctzll(left)].member);
     if (to->is_here)
         at = be64_put(at, links[LINK_SELF].member);
-    at = msg_record_put_ahead(pick_put(at, &m->pick), m->msg, p ? p->time_offset : 0);
-    if (m->delayed_id)
-        at = be64_put(at, m->delayed_id);
-    if (is_new)
-        *at = 1;
+    return msg_record_head_put(pick_put(at, &m->pick), m->msg, s->partition ? s->partition->time_offset : 0);
+}
+
+static struct bytes outbox_trailer(uint8_t room[TRAILER_BYTES_MAX], const struct stream_message *m,
+                                   bool was_sent)
+{
+    uint8_t *at = m->delayed_id ? be64_put(room, m->delayed_id) : room;
+    *at = 1;
+    return bytes_of(room, (size_t)(at - room) + (!was_sent && !m->is_repeat));
+}
+
+/* ---- drafts ---- */
+
+static struct bytes draft_key(uint8_t key[KEY_BYTES_MAX], const struct source *s)
+{
+    return key_of(key, s, &(struct outbox_record){.number = s->draft->number, .own = s->draft->number});
+}
+
+static void draft_piece_put(struct source *s, uint32_t number, struct bytes piece)
+{
+    uint8_t key[KEY_BYTES_MAX];
+    pieces_put_one(&s->partition->persist.ops, STORE_HANDOFF, draft_key(key, s), number, piece);
+}
+
+static void draft_header_put(struct source *s, const struct stream_message *m, const struct destinations *to)
+{
+    struct buffer header = {0};
+    outbox_header_put(buffer_add(&header, outbox_header_size(m, to)), s, m, to);
+    draft_piece_put(s, 0, buffer_bytes(&header));
+    buffer_fini(&header);
+}
+
+/* Puts the piece behind the bytes that are written. */
+static void draft_next_put(struct source *s, struct bytes piece)
+{
+    draft_piece_put(s, 1 + (s->draft->written + BLOB_PIECE_BYTES - 1) / BLOB_PIECE_BYTES, piece);
+}
+
+bool outbox_draft_open(struct source *s, struct outbox_draft *d, struct bytes payload)
+{
+    uint8_t key[KEY_BYTES_MAX];
+    if (s->draft || s->shard->node->conf.partitions.piece_bytes < BLOB_PIECE_BYTES)
+        return false;
+    struct msg *empty = msg_new(&(struct message_in){.topic = bytes_str("draft")}, s->shard->wall_ms, 0);
+    if (!empty)
+        return false;
+    *d = (struct outbox_draft){.number = s->number + 1 + payload.n / BYTES_A_NUMBER, .payload = payload};
+    s->draft = d;
+    store_batch_put(&s->partition->persist.ops, STORE_HANDOFF, draft_key(key, s), bytes_of(NULL, 0));
+    draft_header_put(s, &(struct stream_message){.msg = empty}, &(struct destinations){0});
+    msg_unref(empty);
+    return true;
+}
+
+void outbox_draft_append(struct source *s, struct outbox_draft *d, struct bytes part)
+{
+    if (s->draft != d)
+        return;
+    for (uint32_t at = 0; at < part.n; at += BLOB_PIECE_BYTES) {
+        draft_next_put(s, blob_piece_of(part, at));
+        d->written += blob_piece_of(part, at).n;
+    }
+    /* The deletion of a record finds only pieces of earlier batches, so the trailer gets its piece now. */
+    if (d->written == d->payload.n)
+        draft_next_put(s, bytes_str("\1"));
+}
+
+void outbox_draft_delete(struct source *s, struct outbox_draft *d)
+{
+    uint8_t key[KEY_BYTES_MAX];
+    if (s->draft != d)
+        return;
+    if (s->partition->failure == OK)
+        store_batch_del(&s->partition->persist.ops, STORE_HANDOFF, draft_key(key, s));
+    s->number = d->number > s->number ? d->number : s->number; /* so that no later draft has its key */
+    s->draft = NULL;
+}
+
+uint64_t outbox_number_take(struct source *s, const struct msg *msg, const struct pick *pick)
+{
+    struct outbox_draft *d = s->draft;
+    if (likely(!d) || !d->is_stored || d->number <= s->number ||
+        pick_size(pick) + msg->topic_n + msg->props_n > BLOB_PIECE_BYTES ||
+        !bytes_eq(msg_payload(msg), d->payload))
+        return ++s->number;
+    d->is_claimed = true;
+    return s->number = d->number;
+}
+
+/* ---- records ---- */
+
+struct outbox_record *outbox_put(struct source *s, const struct stream_message *m,
+                                 const struct destinations *to, bool was_sent)
+{
+    struct partition *p = s->partition;
+    uint8_t key[KEY_BYTES_MAX], room[TRAILER_BYTES_MAX];
+    const struct bytes trailer = outbox_trailer(room, m, was_sent);
+    const bool has_draft = s->draft && s->draft->is_claimed;
+    struct outbox_record *r =
+        record_new(s, m->number, has_draft ? m->number : ++s->number, p ? p->batches_sealed + 1 : 1);
+    if (unlikely(has_draft)) {
+        CHECK(m->number == s->draft->number);
+        draft_header_put(s, m, to);
+        draft_next_put(s, trailer);
+        s->draft = NULL;
+        return r;
+    }
+    const size_t n = outbox_header_size(m, to) + m->msg->payload_n + trailer.n;
+    uint8_t *value = p ? store_batch_reserve(&p->persist.ops, STORE_HANDOFF, key_of(key, s, r), (uint32_t)n)
+                       : mem_alloc(n);
+    bytes_put(bytes_put(outbox_header_put(value, s, m, to), msg_payload(m->msg)), trailer);
     if (!p) {
         persist_put(s->shard, STORE_META, key_of(key, s, r), bytes_of(value, n));
         free(value);

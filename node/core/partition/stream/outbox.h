@@ -95,6 +95,27 @@ static inline bool outbox_is_committed(const struct source *s, const struct outb
     return s->partition ? r->batch <= s->partition->batches_stored : !r->batch || r->own <= s->stored;
 }
 
+/* A draft is a record of a partition's outbox whose payload is stored in parts, before its message is
+ * published. It is a row in pieces (storage/pieces.h): the fields before the payload, the payload, and the
+ * fields behind it. Until outbox_put() replaces the first piece, the record has no destination, so a later
+ * leader of any release deletes it. A source has one draft at most. Begins as zeros. */
+struct outbox_draft {
+    uint64_t number;      /* that its message will get; it is ahead of the source's numbers */
+    struct bytes payload; /* a view */
+    uint32_t written;
+    bool is_stored;  /* the caller sets it while all parts are committed and the view is valid */
+    bool is_claimed; /* by outbox_number_take() */
+};
+
+/* False: the source can have no draft now. The other functions do nothing with a draft that is not open. */
+bool outbox_draft_open(struct source *s, struct outbox_draft *d, struct bytes payload);
+/* All parts but the last are multiples of BLOB_PIECE_BYTES. */
+void outbox_draft_append(struct source *s, struct outbox_draft *d, struct bytes part);
+/* Call it after the commit of the last part that was appended. */
+void outbox_draft_delete(struct source *s, struct outbox_draft *d);
+/* Returns the number for a message that outbox_put() gets next: that of the draft if it has this payload. */
+uint64_t outbox_number_take(struct source *s, const struct msg *msg, const struct pick *pick);
+
 /* Calls fn for each record of a local source, oldest first; fn takes references of its own. Dead nodes are
  * left out. */
 typedef void outbox_fn(struct source *source, struct stream_message *m, const struct destinations *to,

@@ -48,7 +48,8 @@ void source_publish(struct source *s, struct publication *p, const struct destin
     struct msg *msg = publication_msg(s->shard, p);
     if (!msg)
         return;
-    struct stream_message *m = stream_message_new(++s->number, msg, pick);
+    struct stream_message *m =
+        stream_message_new(by_outbox ? outbox_number_take(s, msg, pick) : ++s->number, msg, pick);
     m->is_repeat = p->conn && conn_is_replaying(p->conn);
     m->is_patient = p->look & DELIVER_PACED;
     m->delayed_id = p->delayed_id;

@@ -9,6 +9,7 @@
 #include "proto/shard/messages.h"
 
 struct high_water_mark;
+struct outbox_draft;
 struct send_queue;
 
 /* A destination of streams: a partition, or the local sessions of the node behind a link. */
@@ -25,6 +26,7 @@ struct source {
     uint64_t records;            /* in its outbox */
     uint64_t tunnels;            /* that the partition has had, see stream/receiver.h */
     uint32_t blobs;              /* that are under way, see blob_sender.h */
+    struct outbox_draft *draft;  /* may be NULL */
     struct send_queue *send_queues[DESTINATIONS];
 };
 

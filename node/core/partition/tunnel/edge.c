@@ -82,6 +82,7 @@ void edge_free(struct edge *e)
 
 static void end_send(struct edge *e)
 {
+    edge_parts_flush(e);
     SEND(e->shard, &e->end, end, .conn_end = e->conn_end, .drops_will = e->drops_will,
          .is_drained = peers_get(&e->shard->node->peers.has_drain));
 }
@@ -443,9 +444,7 @@ void edge_on_message(struct shard *sh, const struct shard_message *m)
     } else if (m->kind == MESSAGE_CLOSE && e->state != EDGE_ASKING) {
         on_close(e, m);
     } else if (m->kind == MESSAGE_LEADER_CREDIT) {
-        e->credit += (uint32_t)m->leader_credit.bytes;
-        edge_on_progress(e);
-        edge_pace(e);
+        edge_on_credit(e, (uint32_t)m->leader_credit.bytes);
     }
 }
 

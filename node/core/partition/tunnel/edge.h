@@ -70,6 +70,9 @@ void edge_on_answer(struct edge *e, unsigned type, uint16_t packet_id);
 void edge_pace(struct edge *e);
 /* The leader has done its part. If the client was silent because it waited, its Keep Alive begins anew. */
 void edge_on_progress(struct edge *e);
+void edge_on_credit(struct edge *e, uint32_t bytes);
+/* Sends the rest of a packet that goes in parts, so that something else can follow it. */
+void edge_parts_flush(struct edge *e);
 /* Sends MESSAGE_REOPEN, and the packets that are kept, into a new tunnel. */
 void edge_hand_over(struct edge *e);
 void edge_relay_fini(struct edge *e);

@@ -10,6 +10,7 @@
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/partition/tunnel/edge_set.h"
 #include "node/core/partition/tunnel/hello.h"
+#include "node/core/session/blob_format.h"
 #include "node/core/shard_i.h"
 #include "node/kit/pidset.h"
 #include "proto/base/mem.h"
@@ -21,7 +22,9 @@ struct kept {
     uint8_t answer; /* the type of the packet that answers it; 0: only the end of the connection does */
     bool was_sent;
     bool is_judged;
+    bool is_replay; /* an earlier tunnel had it too */
     uint32_t n, verdict_n;
+    uint32_t unsent;  /* bytes of a packet that goes in parts */
     uint8_t packet[]; /* as the client has sent it, for a leader that takes no verdicts; then the verdict */
 };
 
@@ -68,6 +71,14 @@ void edge_on_progress(struct edge *e)
         e->conn->rx_ms = e->shard->now_ms;
 }
 
+static void sent_packet_count(struct edge *e, unsigned type, uint32_t bytes)
+{
+    e->shard->partitions->traffic[e->end.peer].sent += type == PACKET_PUBLISH;
+    e->credit -= bytes;
+    e->has_relayed = type != PACKET_PINGREQ;
+    e->pings += !e->has_relayed;
+}
+
 /* verdict.p NULL: there is none. */
 static void packet_send(struct edge *e, struct message_judged m)
 {
@@ -80,10 +91,7 @@ static void packet_send(struct edge *e, struct message_judged m)
         message_judged_put(frame, e->end.id, &m);
     else
         message_packet_put(frame, e->end.id, &m.packet);
-    e->shard->partitions->traffic[e->end.peer].sent += type == PACKET_PUBLISH;
-    e->credit -= m.packet.packet.n;
-    e->has_relayed = type != PACKET_PINGREQ;
-    e->pings += !e->has_relayed;
+    sent_packet_count(e, type, m.packet.packet.n);
 }
 
 static struct message_judged unjudged(struct bytes packet)
@@ -96,11 +104,69 @@ static struct bytes verdict_of(const struct buffer *b)
     return b->n ? buffer_bytes(b) : bytes_str("");
 }
 
+static struct message_judged kept_message(const struct kept *k)
+{
+    return (struct message_judged){{k->is_replay, k->stamp, bytes_of(k->packet, k->n)},
+                                   bytes_of(k->is_judged ? k->packet + k->n : NULL, k->verdict_n)};
+}
+
+/* Only the last packet goes in parts, so that no other has to wait at the edge. */
+static bool kept_goes_in_parts(const struct edge *e, const struct kept *k)
+{
+    const uint32_t window = e->shard->node->conf.partitions.blob_window_bytes;
+    return k->n > window && window && k->is_judged &&
+           (k->answer == PACKET_PUBACK || k->answer == PACKET_PUBREC) && &k->link == e->kept.prev &&
+           e->shard->partitions->links[e->end.peer].features & RPC_FEATURE_BLOB_PARTS;
+}
+
+/* Without unsent bytes it begins the packet. */
+static void kept_part_send(struct edge *e, struct kept *k)
+{
+    const uint32_t share = e->shard->node->conf.partitions.blob_window_bytes / 4;
+    const uint32_t most = share > BLOB_PIECE_BYTES ? share : BLOB_PIECE_BYTES;
+    struct message_judged m = kept_message(k);
+    verdict_split(&m.verdict, &m.packet.packet);
+    const struct bytes whole = m.packet.packet;
+    if (!k->unsent) {
+        k->unsent = whole.n;
+        sent_packet_count(e, PACKET_PUBLISH, whole.n);
+    }
+    m.packet.packet = bytes_of(whole.p + whole.n - k->unsent, k->unsent < most ? k->unsent : most);
+    SEND(e->shard, &e->end, packet_part, .size = whole.n, .offset = whole.n - k->unsent, .judged = m);
+    k->unsent -= m.packet.packet.n;
+}
+
+static void kept_parts_send(struct edge *e, bool all)
+{
+    if (list_is_empty(&e->kept) || !e->end.id)
+        return;
+    struct kept *k = container_of(e->kept.prev, struct kept, link);
+    for (bool is_due = true; is_due && k->unsent; is_due = all)
+        kept_part_send(e, k);
+}
+
+void edge_on_credit(struct edge *e, uint32_t bytes)
+{
+    e->credit += bytes;
+    kept_parts_send(e, false);
+    edge_on_progress(e);
+    edge_pace(e);
+}
+
+void edge_parts_flush(struct edge *e)
+{
+    kept_parts_send(e, true);
+}
+
 static void kept_send(struct edge *e, struct kept *k)
 {
-    packet_send(e, (struct message_judged){{k->was_sent, k->stamp, bytes_of(k->packet, k->n)},
-                                           bytes_of(k->is_judged ? k->packet + k->n : NULL, k->verdict_n)});
+    k->is_replay = k->was_sent;
     k->was_sent = true;
+    k->unsent = 0;
+    if (unlikely(kept_goes_in_parts(e, k)))
+        kept_part_send(e, k);
+    else
+        packet_send(e, kept_message(k));
 }
 
 /* Sends a packet that this leader or the next one has to answer. Without a tunnel it only waits. */
@@ -222,6 +288,7 @@ bool edge_on_packet(struct conn *c, uint8_t *packet, const struct frame *f)
     if (type != PACKET_PUBLISH && !frame_check(f->first, c->version, &fault))
         return conn_fault(c, &fault);
     edge_drop_stale(e);
+    edge_parts_flush(e);
     e->has_disconnect |= type == PACKET_DISCONNECT;
     if (type == PACKET_PINGREQ || type == PACKET_DISCONNECT)
         c->shard->counters.v[type == PACKET_PINGREQ ? C_PINGREQ_RECEIVED : C_DISCONNECT_RECEIVED] +=

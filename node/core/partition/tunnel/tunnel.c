@@ -30,6 +30,7 @@ struct tunnel_input {
     struct list link;
     struct message_judged m; /* verdict.p NULL: the edge has made none */
     struct tunnel_blob *blob;
+    uint32_t missing; /* bytes of the packet that later parts bring */
     uint8_t bytes[];
 };
 
@@ -277,7 +278,8 @@ static void input_feed(struct tunnel *t)
 {
     list_each_safe (l, &t->input) {
         struct tunnel_input *in = container_of(l, struct tunnel_input, link);
-        if (t->conn.read_paused || !tunnel_blob_step(&in->blob, t, &in->m) || !packet_feed(t, &in->m))
+        if (t->conn.read_paused || in->missing || !tunnel_blob_step(&in->blob, t, &in->m) ||
+            !packet_feed(t, &in->m))
             return;
         tunnel_input_free(in, true);
     }
@@ -299,26 +301,57 @@ void tunnels_on_room(struct partition *p)
     tunnels_resume(p);
 }
 
+/* size: of the whole packet, of which m has the beginning. */
+static struct tunnel_input *input_add(struct tunnel *t, const struct message_judged *m, uint32_t size)
+{
+    struct tunnel_input *in = mem_alloc(sizeof *in + size + m->verdict.n);
+    *in = (struct tunnel_input){.m = *m, .missing = size - m->packet.packet.n};
+    bytes_put(in->bytes, m->packet.packet);
+    in->m.packet.packet = bytes_of(in->bytes, size);
+    if (m->verdict.p)
+        bytes_put(in->bytes + size, m->verdict);
+    in->m.verdict.p = m->verdict.p ? in->bytes + size : NULL;
+    list_push(&t->input, &in->link);
+    return in;
+}
+
+static bool input_is_ignored(const struct tunnel *t, const struct message_judged *m)
+{
+    return t->conn.state == CONN_CLOSING || t->conn_end || !m->packet.packet.n;
+}
+
 static void input_take(struct tunnel *t, const struct message_judged *m)
 {
-    if (t->conn.state == CONN_CLOSING || t->conn_end || !m->packet.packet.n)
+    if (input_is_ignored(t, m))
         return;
     t->conn.shard->partitions->traffic[t->end.peer].received += m->packet.packet.p[0] >> 4 == PACKET_PUBLISH;
-    if (unlikely(m->packet.packet.n > t->conn.shard->node->conf.partitions.blob_window_bytes) &&
-        tunnel_blob_is_wanted(t, m))
-        conn_mark_dirty(&t->conn);
-    else if ((list_is_empty(&t->input) || may_pass(t, &m->packet)) && !t->conn.read_paused &&
-             packet_feed(t, m))
+    if ((!list_is_empty(&t->input) && !may_pass(t, &m->packet)) || t->conn.read_paused || !packet_feed(t, m))
+        input_add(t, m, m->packet.packet.n);
+}
+
+static void input_part_take(struct tunnel *t, const struct message_packet_part *m)
+{
+    struct shard *sh = t->conn.shard;
+    const struct bytes part = m->judged.packet.packet;
+    struct tunnel_input *in =
+        list_is_empty(&t->input) ? NULL : container_of(t->input.prev, struct tunnel_input, link);
+    if (input_is_ignored(t, &m->judged))
         return;
-    struct tunnel_input *in = mem_alloc(sizeof *in + m->packet.packet.n + m->verdict.n);
-    uint8_t *at = in->bytes;
-    in->m = *m;
-    in->blob = NULL;
-    in->m.packet.packet = bytes_keep(&at, m->packet.packet);
-    if (m->verdict.p)
-        bytes_put(at, m->verdict);
-    in->m.verdict.p = m->verdict.p ? at : NULL;
-    list_push(&t->input, &in->link);
+    if (!m->offset) {
+        sh->partitions->traffic[t->end.peer].received++;
+        in = input_add(t, &m->judged, m->size);
+    } else if (in && in->m.packet.packet.n == m->size && in->missing == m->size - m->offset) {
+        bytes_put(in->bytes + m->offset, part);
+        in->missing -= part.n;
+    } else {
+        SEND(sh, &t->end, leader_reset, .is_unused = false);
+        tunnel_break(t);
+        return;
+    }
+    if (in->missing)
+        SEND(sh, &t->end, leader_credit, .bytes = 0);
+    input_feed(t);
+    tunnel_busy_update(t);
 }
 
 static void end_take(struct tunnel *t, const struct message_end *m)
@@ -374,6 +407,8 @@ void tunnel_on_message(struct shard *sh, const struct shard_message *m)
         injected_take(&t->conn, &m->injected);
     } else if (m->kind == MESSAGE_RIGHTS) {
         rights_take(&t->conn, &m->rights);
+    } else if (m->kind == MESSAGE_PACKET_PART) {
+        input_part_take(t, &m->packet_part);
     } else if (m->kind == MESSAGE_END) {
         end_take(t, &m->end);
     } else if (m->kind == MESSAGE_WITHHELD) {

@@ -2,9 +2,9 @@
 #ifndef COVEY_CORE_PARTITION_TUNNEL_BLOB_H
 #define COVEY_CORE_PARTITION_TUNNEL_BLOB_H
 
-/* No stream leads to a publisher's own partition. So a large PUBLISH that has subscribers there waits in its
- * tunnel while each batch stores a part of its payload. Their queues then find the blob by its content. If
- * the blob is missing or unfinished, they store the payload whole. */
+/* A large PUBLISH waits in its tunnel while each batch of the partition stores a part of its payload: as a
+ * blob for the partition's own queues, to which no stream leads, and with QoS 2 as a draft for the outbox
+ * (stream/outbox.h). Both are found by their content. If one is missing, the payload is stored whole. */
 
 #include <stdbool.h>
 
@@ -12,7 +12,6 @@ struct message_judged;
 struct tunnel;
 struct tunnel_blob;
 
-bool tunnel_blob_is_wanted(struct tunnel *t, const struct message_judged *m);
 /* Begins or continues the blob of a waiting packet; *blob begins as NULL. True: the packet can be read.
  * False: the tunnel becomes dirty after the next commit. */
 bool tunnel_blob_step(struct tunnel_blob **blob, struct tunnel *t, const struct message_judged *m);
