@@ -423,7 +423,8 @@ static void page_begin(struct fan *f)
 /* The one node that is asked, or NULL: all of them. */
 static const char *node_wanted(const struct api_call *head)
 {
-    if (head->route->scope == API_HERE)
+    /* A dry run asks the other nodes by itself. One of an earlier release would make the change. */
+    if (head->route->scope == API_HERE || json_bool(head->query, "dry_run", false))
         return api_node_name(head);
     if (head->route->scope == API_NODE)
         return api_param(head, 0);

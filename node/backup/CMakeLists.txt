@@ -9,6 +9,7 @@ covey_module(NAME node_backup SOURCES
   command_backups.c
   command_transfer.c
   expiry.c
+  import_cost.c
   job.c
   left_out.c
   missing_access.c

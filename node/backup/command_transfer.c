@@ -6,6 +6,7 @@
 #include "node/admin/settings/setting_import.h"
 #include "node/admin/settings/setting_table.h"
 #include "node/backup/backup.h"
+#include "node/backup/import_cost.h"
 #include "node/backup/left_out.h"
 #include "node/backup/shared.h"
 #include "node/backup/transfer.h"
@@ -26,7 +27,7 @@
 /* `covey ctl export` and `import`: what takes a node's data to another machine. Both work in pieces on the
  * admin thread, which alone touches the file. */
 
-enum { PIECE_BYTES = 1 << 20, PIECE_ENTRIES = 1000, PROGRESS_MS = 10000 };
+enum { PIECE_BYTES = 1 << 20, PIECE_ENTRIES = 1000, PROGRESS_MS = 10000, COST_LOOK_MS = 20 };
 
 struct transfer {
     struct dump_writer out;
@@ -35,6 +36,7 @@ struct transfer {
     struct transfer_counts counts; /* written, or found by the check */
     struct export_secrets secrets;
     struct setting_import settings;
+    struct import_cost *cost; /* of a dry run; else NULL */
     char *path;
     struct shared_scan scan;
     bool is_out; /* the file is being written: it goes when it is not finished */
@@ -56,6 +58,7 @@ static void transfer_free(void *state)
     text_fini(&t->batch.kept);
     export_secrets_fini(&t->secrets);
     setting_import_fini(&t->settings);
+    import_cost_free(t->cost);
     free(t->path);
     free(t);
 }
@@ -270,6 +273,8 @@ static enum err check_piece(struct call *c)
             return ERR_CORRUPT;
         if (transfer_has_secrets(type) && !secrets_check(c, type, entry))
             return ERR_DENIED;
+        if (t->cost)
+            import_cost_add(t->cost, type, entry);
         bytes += entry.n;
     }
     return OK;
@@ -354,9 +359,23 @@ static void import_report(struct call *c, enum err e)
         call_fail(c, "That is not all: the file has changed while it was read.");
 }
 
+static void dry_run_begin(struct call *c)
+{
+    struct transfer *t = c->state;
+    t->counts.of[DUMP_ORIGIN] = t->counts.of[DUMP_REQUEST] = t->counts.tally.histories = 0; /* of a backup */
+    t->counts.of[DUMP_SETTING] -= json_object_size(t->settings.left_out);
+    transfer_counts_put(&c->out, "Would import", &t->counts);
+    setting_import_report(&t->settings, &c->out);
+    import_cost_begin(t->cost, &t->settings);
+}
+
 static bool import_produce(struct call *c)
 {
     struct transfer *t = c->state;
+    if (t->cost && t->is_checked) {
+        c->wait_ms = import_cost_put(t->cost, &c->out) ? 0 : COST_LOOK_MS;
+        return c->wait_ms != 0;
+    }
     enum err e = t->is_checked ? apply_piece(c) : check_piece(c);
     progress_put(c, t->is_checked ? "Imported" : "Checked",
                  t->is_checked ? t->batch.counts.of[DUMP_RETAINED] : t->counts.of[DUMP_RETAINED]);
@@ -374,6 +393,10 @@ static bool import_produce(struct call *c)
     }
     t->is_checked = true;
     setting_import_judge(&t->settings, c->env);
+    if (t->cost) {
+        dry_run_begin(c);
+        return true;
+    }
     t->secrets.lost = 0;
     t->secrets.lacking.n = 0;
     dump_close(&t->in);
@@ -382,7 +405,7 @@ static bool import_produce(struct call *c)
 
 static void import(struct call *c)
 {
-    transfer_new(c);
+    transfer_new(c)->cost = call_is_dry_run(c) ? import_cost_new(c->env) : NULL;
     if (c->args_n < 2)
         (void)left_out_passphrase_load(&c->env->conf, &transfer_of(c)->secrets);
     if (passphrase_read(c) && file_open(c))
@@ -434,12 +457,14 @@ const struct command commands_transfer[] = {
     {"export", NULL, "<file> [<passphrase file>]",
      "Export retained and delayed messages, bans, users, API keys and rules to a new file", 1, 2,
      COMMAND_CHANGES, .run = export, .does = "write an export to {0}"},
-    {"import", NULL, "<file> [<passphrase file>]",
-     "Import an export or a backup; a damaged file changes nothing", 1, 2,
-     COMMAND_CHANGES | COMMAND_REPLICATES, .run = import, .warning = CHANGE_CAUTION, .does = "import {0}"},
+    {"import", NULL, "<file> [<passphrase file>] [--dry-run] [--yes]",
+     "Import an export or a backup; a damaged file changes nothing", 1, 3,
+     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, .run = import, .warning = CHANGE_CAUTION,
+     .does = "import {0}"},
     {"data", "export", "<file> [<passphrase file>]", "Same as export", 1, 2, COMMAND_CHANGES, .run = export,
      .does = "write an export to {0}"},
-    {"data", "import", "<file> [<passphrase file>]", "Same as import", 1, 2,
-     COMMAND_CHANGES | COMMAND_REPLICATES, .run = import, .warning = CHANGE_CAUTION, .does = "import {0}"},
+    {"data", "import", "<file> [<passphrase file>] [--dry-run] [--yes]", "Same as import", 1, 3,
+     COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, .run = import, .warning = CHANGE_CAUTION,
+     .does = "import {0}"},
     {0},
 };

@@ -206,6 +206,19 @@ class Sql(SourceCase):
         self.login(node, "anna", expect=UNAVAILABLE)
         self.assertTrue(may(anna, "of-acme"))
 
+    def test_a_missing_column_takes_no_attribute_from_a_client(self) -> None:
+        self.store.add("anna")
+        self.store.allow("rome", "of-rome")
+        node = self.node_with(settings={ATTRS: {"site": "${login.site}"}}, user_query="SELECT * FROM mqtt_user WHERE username = ${username}",
+                              acl_query="SELECT permission, action, topic FROM mqtt_acl WHERE username = ${client_attrs.site}")
+        self.store.ask("ALTER TABLE mqtt_user ADD site TEXT DEFAULT 'rome'")
+        anna = self.login(node, "anna")
+        self.store.ask("ALTER TABLE mqtt_user RENAME site TO plant")
+        node.ask("auth", "refresh")
+        until(lambda: "no column site" in node.ask("alarms"), 30, node.log)
+        self.assertTrue(may(anna, "of-rome"))
+        self.assertFalse(may(self.login(node, "anna"), "of-rome"))
+
 
 class Ldap(SourceCase):
     kind = Directory

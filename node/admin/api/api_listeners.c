@@ -3,6 +3,7 @@
 #include "node/admin/api_parts.h"
 #include "node/admin/metrics/expiries.h"
 #include "node/admin/routes.h"
+#include "node/admin/settings/setting_cost.h"
 #include "node/admin/settings/setting_status.h"
 #include "node/admin/settings/setting_table.h"
 #include "proto/base/err.h"
@@ -147,21 +148,39 @@ static void on_stop_stored(void *arg, enum err result)
     api_call_wake(c);
 }
 
+enum { STOP_KEY_N = SETTING_KEY_MAX + sizeof ".stopped" };
+
+static void stop_key_write(const struct api_call *c, char key[STOP_KEY_N])
+{
+    char section[SETTING_KEY_MAX + 1];
+    snprintf(key, STOP_KEY_N, "%s.stopped", setting_listener_key(section, api_param(c, 0)));
+}
+
+static json_t *stop_state_new(bool stops)
+{
+    return stops ? json_pack("{ss}", "value", "true") : json_pack("{sb}", "unset", true);
+}
+
+static void stop_cost_reply(struct api_call *c, bool stops)
+{
+    char key[STOP_KEY_N];
+    stop_key_write(c, key);
+    cost_reply(c, json_pack("{s{so}}", "settings", key, stop_state_new(stops)), json_object());
+}
+
 /* Brings the cluster setting `stopped` of the listener in line with the call. Each node that has the listener
  * does so, unless the setting has reached it first: the node that was asked may lack the listener, or be of
  * an earlier release. Returns true if the call waits for the store. */
 static bool stop_store(struct api_call *c, bool stops)
 {
-    char section[SETTING_KEY_MAX + 1], key[sizeof section + sizeof ".stopped"];
-    snprintf(key, sizeof key, "%s.stopped", setting_listener_key(section, api_param(c, 0)));
+    char key[STOP_KEY_N];
+    stop_key_write(c, key);
     const json_t *state = setting_state(c->api->settings, key);
     c->is_replicated = true;
     if (stops ? bytes_eq(json_bytes(state, "value"), bytes_str("true")) : !setting_is_set(state))
         return false;
     c->is_waiting = true;
-    setting_put(c->api->settings, key,
-                stops ? json_pack("{ss}", "value", "true") : json_pack("{sb}", "unset", true), on_stop_stored,
-                c);
+    setting_put(c->api->settings, key, stop_state_new(stops), on_stop_stored, c);
     return true;
 }
 
@@ -215,6 +234,8 @@ static void listener_switch(struct api_call *c, bool (*step)(struct api_call *c)
         return;
     if (c->api->is_stopping && !c->is_local)
         api_fail(c, 503, "SERVICE_UNAVAILABLE", "The node is stopping.");
+    else if (json_bool(c->query, "dry_run", false))
+        stop_cost_reply(c, step == stop_step);
     else if (!c->is_local && stop_store(c, step == stop_step))
         c->step = step;
     else
@@ -280,11 +301,14 @@ API_SHAPE(listener_shape, "listener", API_HAS("id", STRING, "As tcp:default"),
            .of = &node_status_shape,
            .help = "Of each node"});
 
-#define ACT(path_, run_, summary_)                                                                 \
-    {                                                                                              \
-        .method = API_POST, .path = "/listeners/{id}/" path_, .scope = API_ALL, .role = API_ADMIN, \
-        .run = run_, .merge = act_merge, .tag = "Listeners", .summary = summary_,                  \
-        .refusals = "404 NOT_FOUND, 503 SERVICE_UNAVAILABLE"                                       \
+static const struct api_field switch_query[] = {
+    API_MAY_OF("dry_run", BOOL, cost_answer_shape, "true: count the cost, but change nothing"), {0}};
+
+#define ACT(path_, run_, summary_)                                                                       \
+    {                                                                                                    \
+        .method = API_POST, .path = "/listeners/{id}/" path_, .scope = API_ALL, .role = API_ADMIN,       \
+        .run = run_, .query = switch_query, .merge = act_merge, .tag = "Listeners", .summary = summary_, \
+        .refusals = "404 NOT_FOUND, 503 SERVICE_UNAVAILABLE"                                             \
     }
 
 const struct api_route api_routes_listeners[] = {

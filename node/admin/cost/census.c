@@ -104,15 +104,15 @@ static void client_describe(struct known_client *k, struct trial *t)
 
 /* ---- logins ---- */
 
-static bool is_newly_banned(const struct trial *t, const struct acl_client *who)
+static bool is_newly_banned(const struct trial *t, const struct shard *sh, const struct acl_client *who)
 {
     char address[IP_TEXT_N] = "";
     if (!t->bans.all.n)
         return false;
     if (who->address)
         ip_text(address, who->address);
-    return bans_find(&t->bans, &(struct ban_subject){who->client_id, who->username, address, who->has_tenant},
-                     0) != NULL;
+    const struct ban_subject subject = {who->client_id, who->username, address, who->has_tenant};
+    return bans_find(&t->bans, &subject, 0) && !bans_find(&sh->bans, &subject, sh->wall_ms);
 }
 
 static bool is_open_on(const struct trial_listener *l, enum side side)
@@ -129,7 +129,7 @@ static void logins_judge(struct trial *t, struct known_client *k)
     *next = trial_login_judge(t, c, AFTER);
     const bool has_other_hash = next->hash.n && !bytes_eq(old->hash, next->hash);
     const bool has_new_password = has_other_hash && old->hash.n;
-    const bool is_banned = is_newly_banned(t, &c->who);
+    const bool is_banned = is_newly_banned(t, c->shard, &c->who);
     const bool is_deleted = t->records_n && c->credential.kind == CREDENTIAL_BUILT_IN &&
                             !trial_user(t, AFTER, c->who.username) && trial_user(t, BEFORE, c->who.username);
     next->is_unsure |= has_other_hash && !old->hash.n && !next->is_refused && !old->is_refused;
@@ -206,6 +206,9 @@ static void rights_describe(struct topic_trial *p, const struct known_client *k)
                                  : (struct trial_rights){c->who, l->settings, c->mount,
                                                          user ? user->is_superuser : c->is_superuser};
     }
+    if (p->sides[BEFORE].is_superuser ==
+        p->sides[AFTER].is_superuser) /* a user source may have made it one */
+        p->sides[BEFORE].is_superuser = p->sides[AFTER].is_superuser = c->is_superuser;
 }
 
 static void publishes_judge(const struct census *w, struct topic_trial *p, const struct session *s)

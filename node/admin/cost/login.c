@@ -254,8 +254,7 @@ struct trial_login trial_login_judge(const struct trial *t, const struct trial_c
                         conf, &identity, &out, 0};
     out.settings = conf->settings;
     out.is_refused = !transport_admits(&a) || !methods_admit(&a) || !names_admit(&a);
-    if (!out.is_refused && c->credential.kind != CREDENTIAL_UNKNOWN && a.old != conf &&
-        handshake_may_fail(&a))
+    if (!out.is_refused && !c->is_stranger && a.old != conf && handshake_may_fail(&a))
         out.is_refused = out.is_unsure = true;
     return out;
 }

@@ -18,6 +18,7 @@ struct trial_client {
     uint32_t attrs_digest;
     bool has_certificate, has_psk;
     bool has_login;   /* a method has admitted it */
+    bool is_stranger; /* its handshake suits any listener */
     bool is_any_user; /* it stands for all who have a login, with all attributes that they need */
     bool is_superuser, is_relayed;
 };

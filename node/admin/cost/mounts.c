@@ -27,7 +27,7 @@ static bool listener_starves(struct trial *t, const struct trial_listener *l, st
     uint32_t at = 0;
     if (!topic_filters_intersect(filter, old, &t->filter) || !t->filter.n)
         return false;
-    const struct bytes topic = trial_topic_of(t, bytes_of(t->filter.p, t->filter.n));
+    const struct bytes topic = trial_topic_of(t, buffer_bytes(&t->filter));
     for (uint32_t i = 0; i < old.n; i++)
         if (old.p[i] == '/')
             topic_level_next(topic, &at, &level);

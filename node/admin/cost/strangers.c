@@ -72,6 +72,7 @@ static void listener_strangers_judge(struct trial *t, struct shard *sh, struct t
     struct trial_client c = {
         .shard = sh,
         .listener = l,
+        .is_stranger = true,
         .has_certificate = true,
         .credential.has_assigned_id = true,
         .who = {.client_id = name, .cert_name = name, .listener = bytes_str(l->conf[AFTER]->name)}};

@@ -11,6 +11,7 @@
 enum {
     CLIENT_STEPS_MAX = 100000, /* topics times entries: a few milliseconds of a worker */
     TRY_STEPS = 16,            /* that a topic takes without any entry */
+    TRY_BYTES = 128,           /* a longer topic counts as several */
     FILLED_BYTES_MAX = 1024,
     AS_FILTER = 256, /* in a request: the SUBSCRIBE is judged, and not a delivery */
 };
@@ -46,7 +47,9 @@ static enum shift shift_unknown(const struct topic_trial *p)
 
 static enum shift shift_of(struct topic_trial *p, unsigned request, struct bytes topic)
 {
-    if (!p->tries_left || !--p->tries_left)
+    const uint32_t tries = 1 + topic.n / TRY_BYTES;
+    p->tries_left -= tries < p->tries_left ? tries : p->tries_left;
+    if (!p->tries_left)
         return shift_unknown(p);
     const enum right before = right_of(p, BEFORE, request, topic), after = right_of(p, AFTER, request, topic);
     if (after == RIGHT_ASKED && (before != after || p->trial->conf->has_acl_server_changed))
@@ -205,7 +208,7 @@ bool topic_trial_subscription(struct topic_trial *p, unsigned qos, struct bytes 
         for (uint32_t i = p->common_n; i < p->entries_n[side] && p->tries_left; i++) {
             const struct bytes named = entry_fill(p->entries[side][i], &p->sides[side].who, room);
             if (named.n && topic_filters_intersect(filter, named, part) && part->n)
-                is_lost |= deliveries_try(p, bytes_of(part->p, part->n));
+                is_lost |= deliveries_try(p, buffer_bytes(part));
         }
     return is_lost;
 }

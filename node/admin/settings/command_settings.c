@@ -73,6 +73,29 @@ void setting_outcome_put(struct call *c, const json_t *answer)
     }
 }
 
+/* Each item is a row or a string. */
+static void cost_items_put(struct text *out, const char *prefix, const json_t *items)
+{
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        const json_t *item = json_array_get(items, i);
+        text_add(out, prefix);
+        text_shown(out, json_is_string(item) ? bytes_str(json_string_value(item)) : json_bytes(item, "text"));
+        text_add(out, "\n");
+    }
+}
+
+void cost_lines_put(struct text *out, const json_t *answer)
+{
+    const json_t *sample = json_object_get(answer, "sample");
+    cost_items_put(out, SETTING_COST_UNKNOWN, json_object_get(answer, "unknown"));
+    if (sample)
+        text_printf(out, SETTING_COST_UNKNOWN "the counts are those of a sample, %lld of about %lld\n",
+                    (long long)json_int(sample, "judged", 0), (long long)json_int(sample, "known", 0));
+    cost_items_put(out, SETTING_COST, json_object_get(answer, "cost"));
+    cost_items_put(out, "Too old to try its clients: ", json_object_get(answer, "too_old"));
+    cost_items_put(out, "Not counted: ", json_object_get(answer, "not_counted"));
+}
+
 void setting_dry_run_put(struct call *c, const struct api_call *result)
 {
     json_t *value = json_object_get(result->answer, "value");

@@ -3,7 +3,6 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/fan.h"
-#include "node/admin/kit/text.h"
 #include "node/admin/settings/cost_count.h"
 #include "node/admin/settings/section_cost.h"
 #include "node/admin/settings/setting_status.h"
@@ -265,27 +264,4 @@ void cost_reply(struct api_call *c, json_t *change, json_t *answer)
     c->step = c->is_waiting ? cost_reply_step : NULL;
     if (!c->is_waiting)
         cost_reply_step(c);
-}
-
-/* Each item is a row or a string. */
-static void cost_items_put(struct text *out, const char *prefix, const json_t *items)
-{
-    for (size_t i = 0; i < json_array_size(items); i++) {
-        const json_t *item = json_array_get(items, i);
-        text_add(out, prefix);
-        text_shown(out, json_is_string(item) ? bytes_str(json_string_value(item)) : json_bytes(item, "text"));
-        text_add(out, "\n");
-    }
-}
-
-void cost_lines_put(struct text *out, const json_t *answer)
-{
-    const json_t *sample = json_object_get(answer, "sample");
-    cost_items_put(out, SETTING_COST_UNKNOWN, json_object_get(answer, "unknown"));
-    if (sample)
-        text_printf(out, SETTING_COST_UNKNOWN "the counts are those of a sample, %lld of about %lld\n",
-                    (long long)json_int(sample, "judged", 0), (long long)json_int(sample, "known", 0));
-    cost_items_put(out, SETTING_COST, json_object_get(answer, "cost"));
-    cost_items_put(out, "Too old to try its clients: ", json_object_get(answer, "too_old"));
-    cost_items_put(out, "Not counted: ", json_object_get(answer, "not_counted"));
 }

@@ -135,29 +135,37 @@ static struct bytes column_find(const void *rows, const char *name)
 }
 
 /* In SQL, all users have the same columns. So a missing one is a fault of the source, and says nothing about
- * the user. */
-static enum lookup_result tenant_column_check(struct lookup *l, const struct rows *rows)
+ * the user. A login needs only the tenant's, since a source may never have had the others. */
+static enum lookup_result attr_columns_check(struct lookup *l, const struct rows *rows)
 {
-    struct bytes template = attrs_find(l->login.v[LOGIN_ATTR_TEMPLATES], bytes_str(ATTR_TENANT));
+    struct bytes templates = l->login.v[LOGIN_ATTR_TEMPLATES];
     struct placeholder p;
     char name[ATTR_VALUE_BYTES_MAX];
-    if (l->dialect->type == DATABASE_REDIS || !template.n ||
-        !placeholder_next(&template, PLACEHOLDER_LOGIN, &p))
-        return LOOKUP_OK;
-    snprintf(name, sizeof name, "%.*s", (int)p.name.n, (const char *)p.name.p);
-    if (rows_column(rows, name) != ROWS_COLUMNS_MAX)
-        return LOOKUP_OK;
-    lookup_fail(l, LOOKUP_UNAVAILABLE, "the result has no column %s for the tenant", name);
-    if (l->on_unusable)
-        l->on_unusable(l, false, l->why);
-    return LOOKUP_UNAVAILABLE;
+    for (struct attr t; l->dialect->type != DATABASE_REDIS && attrs_next(&templates, &t);) {
+        if (!placeholder_next(&t.value, PLACEHOLDER_LOGIN, &p))
+            continue;
+        snprintf(name, sizeof name, "%.*s", (int)p.name.n, (const char *)p.name.p);
+        if (rows_column(rows, name) != ROWS_COLUMNS_MAX)
+            continue;
+        const bool is_tenant = bytes_eq(t.name, bytes_str(ATTR_TENANT));
+        const bool is_needed = is_tenant || attrs_find(l->login.v[LOGIN_ATTRS], t.name).p;
+        if (is_tenant)
+            lookup_fail(l, LOOKUP_UNAVAILABLE, "the result has no column %s for the tenant", name);
+        else
+            lookup_fail(l, LOOKUP_UNAVAILABLE, "the result has no column %s for client_attrs", name);
+        if (l->on_unusable)
+            l->on_unusable(l, !is_needed, l->why);
+        if (is_needed)
+            return LOOKUP_UNAVAILABLE;
+    }
+    return LOOKUP_OK;
 }
 
 enum lookup_result user_values_read(struct lookup *l, struct source_user *u, const struct rows *rows)
 {
     u->login_values =
         login_values_collect(l->login.v[LOGIN_ATTR_TEMPLATES], PLACEHOLDER_LOGIN, column_find, rows);
-    return tenant_column_check(l, rows);
+    return attr_columns_check(l, rows);
 }
 
 void source_user_fini(struct source_user *u)

@@ -68,7 +68,7 @@ void registry_records_delete(struct store_batch *batch)
 /* ---- reading -------------------------------------------------------------------------------------- */
 
 /* `m` points into both arguments. */
-static bool entry_read(struct bytes behind, struct bytes value, struct registry_record *m)
+bool registry_entry_read(struct bytes behind, struct bytes value, struct registry_record *m)
 {
     if (behind.n < 3 || behind.p[0] < '0' || behind.p[0] >= '0' + REGISTRY_KINDS || value.n < REGISTRY_HEAD_N)
         return false;
@@ -91,7 +91,7 @@ bool registry_record_read(struct store_reader *reader, struct bytes key, struct 
     uint8_t room[STORE_KEY_MAX];
     struct bytes stored;
     uint32_t n = registry_prefix().n;
-    if (!entry_read(bytes_of(key.p + n, key.n - n), value, out))
+    if (!registry_entry_read(bytes_of(key.p + n, key.n - n), value, out))
         return false;
     if (out->lineage.n && store_get(reader, STORE_META, key_of(lineage_prefix, out, room), &stored) == OK &&
         stored.n > 8 && be64_get(stored.p) == out->stamp &&
@@ -105,7 +105,7 @@ bool registry_record_read(struct store_reader *reader, struct bytes key, struct 
 bool registry_entry_is_sound(struct bytes behind, struct bytes value)
 {
     struct registry_record m;
-    return entry_read(behind, value, &m) && !m.is_gone;
+    return registry_entry_read(behind, value, &m) && !m.is_gone;
 }
 
 bool registry_entry_is_gone(struct bytes value)
@@ -117,7 +117,7 @@ void registry_restore(struct store_batch *batch, struct bytes behind, struct byt
                       uint64_t node)
 {
     struct registry_record m;
-    if (!entry_read(behind, value, &m))
+    if (!registry_entry_read(behind, value, &m))
         return;
     m.stamp = stamp;
     m.node = node;

@@ -25,5 +25,7 @@ void registry_records_delete(struct store_batch *batch);
 /* Reads a stored record and its lineage; `out` points into the store. Returns false if it is damaged. */
 bool registry_record_read(struct store_reader *reader, struct bytes key, struct bytes value,
                           struct registry_record *out);
+/* Reads a record from its key behind registry_prefix(), and its value, as views of them. */
+bool registry_entry_read(struct bytes behind, struct bytes value, struct registry_record *m);
 
 #endif

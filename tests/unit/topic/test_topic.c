@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
+#include "proto/topic/intersect.h"
 #include "proto/topic/topic.h"
 #include "proto/topic/utf8.h"
 
@@ -376,6 +377,27 @@ static void every_verdict_has_a_text(void **state)
     assert_string_equal(topic_verdict_text((enum topic_verdict)(TOPIC_TOO_DEEP + 1)), "?");
 }
 
+static void an_intersection_matches_what_both_filters_match(void **state)
+{
+    static const char *const tried[] = {"#",     "+",  "a",  "a/#",   "a/+",    "+/b",   "+/+/#",
+                                        "a/b/#", "/#", "a/", "b/+/c", "$SYS/#", "$SYS/+"};
+    static const char *const topics[] = {"a",   "b",   "a/",    "/",     "/b",   "a/b",
+                                         "a/c", "b/b", "a/b/c", "b/b/c", "$SYS", "$SYS/b"};
+    const size_t n = sizeof tried / sizeof *tried;
+    struct buffer both = {0};
+    (void)state;
+    for (size_t i = 0; i < n * n; i++) {
+        const struct bytes a = bytes_str(tried[i / n]), b = bytes_str(tried[i % n]);
+        const bool meets = topic_filters_intersect(a, b, &both) && both.n;
+        for (size_t k = 0; k < sizeof topics / sizeof *topics; k++) {
+            const struct bytes topic = bytes_str(topics[k]);
+            assert_int_equal(meets && topic_match(buffer_bytes(&both), topic),
+                             topic_match(a, topic) && topic_match(b, topic));
+        }
+    }
+    buffer_fini(&both);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -385,6 +407,7 @@ int main(void)
         cmocka_unit_test(filters_are_parsed),
         cmocka_unit_test(filters_match),
         cmocka_unit_test(matching_against_the_model),
+        cmocka_unit_test(an_intersection_matches_what_both_filters_match),
         cmocka_unit_test(the_deepest_topics),
         cmocka_unit_test(levels_are_walked),
         cmocka_unit_test(every_verdict_has_a_text),

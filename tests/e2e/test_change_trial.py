@@ -1,0 +1,122 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A dry run tries a change on the known clients and on strangers."""
+import os
+import unittest
+from typing import Any
+
+from api import PASSWORD, Answer
+from harness import Node, Raw, released, until
+from test_change_cost import WAIT, CostCase, bridge
+from test_cluster_sections import pem, tls
+from test_kept_defaults import RELEASE_0_4_0
+from wire import SESSION_EXPIRY, Will
+
+DENIED = 0x87
+STORED = [(SESSION_EXPIRY, 600)]
+
+
+def found(answer: Answer, field: str = "cost") -> dict[str, Any]:
+    """The clients of each row, or else its count, by its kind, name and detail."""
+    return {" ".join(row[key] for key in ("kind", "name", "action", "stranger", "topic") if key in row): sorted(row.get("clients", [])) or row["count"]
+            for row in answer.data.get(field, [])}
+
+
+class Trials(CostCase):
+    def login(self, node: Node, client_id: str, name: str, **more: Any) -> Raw:
+        client: Raw = self.connected(node, client_id, STORED, connect={"username": name, "password": PASSWORD.encode(), **more}, timeout=WAIT)
+        return client
+
+    def test_each_guard_that_goes_lets_a_stranger_in(self) -> None:
+        node = self.api_node({"authentication.built_in_database": True, "authorization.built_in_database": True})
+        bare = {"bind": f"127.0.0.1:{self.free_port()}", "ssl_options": tls()}
+        guarded = {**bare, "access_rules": ["allow 10.0.0.0/16", "deny all"],
+                   "ssl_options": tls(cacert=pem("ca.pem"), verify="verify_peer", fail_if_no_peer_cert=True)}
+        self.put(node, "listeners.ssl.lab", guarded)
+        for key, value, strangers in (
+                ("listeners.ssl.lab", bare, ["ssl:lab no_certificate", "ssl:lab denied_address"]),
+                ("listeners.ssl.lab", guarded, []),
+                ("listeners.ssl.lab", {**guarded, "access_rules": ["allow 10.0.0.0/17", "deny all"]}, []),
+                ("listeners.ssl.lab", {**guarded, "access_rules": ["allow 10.0.0.0/15", "deny all"]}, ["ssl:lab denied_address"]),
+                ("listeners.tcp.new", {"bind": f"127.0.0.1:{self.free_port()}", "allow_anonymous": True}, ["tcp:new anonymous"]),
+                ("mqtt.allow_anonymous", "true", ["tcp:default anonymous", "ws:default anonymous", "ssl:lab anonymous"]),
+                ("authorization.no_match", "allow", ["tcp:default unnamed_topic", "ws:default unnamed_topic", "ssl:lab unnamed_topic"])):
+            self.assertEqual(found(self.dry_run(node.api, "PUT", key, value)), {f"strangers_admitted {who}": 1 for who in strangers}, key)
+        self.assertRegex(node.ask("broker", "metrics"), r"authentication.failure +: 0\n")
+
+    def test_tenants_refuse_clients_and_move_their_topics(self) -> None:
+        node = self.api_node({"authentication.built_in_database": True, "listeners.ws.default.client_attrs": "{}",
+                              "bridges": {"up": bridge(1, out=["plant/#"])}})
+        for name in ("plain", "anna@acme"):
+            self.ctl(node, "devices", "add", name, PASSWORD)
+        for name, topic in (("hot", "plant/+"), ("all", "#"), ("ready", "tenants/+/plant/#")):
+            self.assertEqual(node.api.post("/rules", {"id": name, "sql": f'SELECT * FROM "{topic}"', "actions": []}).status, 201)
+        self.ctl(node, "history", "create", "past", "plant/#")
+        self.login(node, "away", "plain").disconnect()
+        self.login(node, "here", "plain")
+        self.login(node, "anna", "anna@acme").publish("plant/1", b"on", qos=1, retain=True)
+        self.connected(node, "backend", connect={"username": "plain", "password": PASSWORD.encode()}, ws=True, timeout=WAIT).subscribe("plant/+/x")
+        until(lambda: "$bridge/up" in node.ask("subscriptions", "list"), WAIT, node.log)
+        tenants = '{tenant: "${username_domain}"}'
+        self.assertEqual(found(self.dry_run(node.api, "PUT", "mqtt.client_attrs", tenants)), {
+            "clients_disconnected tcp:default": ["anna", "here"], "clients_refused tcp:default": ["away", "here"],
+            "sessions_left_behind client_attrs": ["anna"], "clients_remounted tcp:default": ["anna"],
+            "subscription_traffic_lost plant/+/x": ["backend"], "rule_traffic_lost hot plant/+": 1,
+            "bridge_traffic_lost up plant/#": ["$bridge/up"], "history_traffic_lost past plant/#": 1, "retained_hidden tcp:default": 1})
+        self.ctl(node, "config", "set", "mqtt.client_attrs", tenants)
+        self.assertEqual([self.code(node, username=name, password=PASSWORD.encode()) for name in ("plain", "anna@acme")], [DENIED, 0])
+
+    def test_an_import_on_three_nodes_counts_each_client_once(self) -> None:
+        nodes, api = self.api_cluster(with_http=(0,), settings={"node.workers": 4, "authorization.built_in_database": True})
+        first, export = nodes[0], os.path.join(nodes[0].dir, "export")
+
+        def entries(*rules: str) -> None:
+            body = {"username": "fleet", "rules": [dict(zip(("permission", "action", "topic"), rule.split())) for rule in rules]}
+            self.assertEqual(api.put("/authorization/sources/built_in_database/rules/users/fleet", body).status, 204)
+        entries("deny subscribe commands/+/reset", "allow subscribe commands/#", "allow publish debug/#")
+        self.ctl(first, "config", "set", "mqtt.max_topic_levels", "9")
+        self.assertEqual(api.post("/banned", {"as": "clientid", "who": "thief"}).status // 100, 2)
+        self.ctl(first, "export", export)
+        api.delete("/banned/clientid/thief")
+        self.ctl(first, "config", "unset", "mqtt.max_topic_levels")
+        entries("allow subscribe commands/#", "allow publish sensors/#")
+        self.login(first, "thief", "fleet")
+        devices = [self.login(nodes[i % 3], f"d{i}", "fleet") for i in range(6)]
+        for i, device in enumerate(devices):
+            device.subscribe(f"commands/d{i}/#", 1)
+        devices[1].publish("sensors/d1", qos=1, expect=(0, 0x10))
+        self.login(nodes[2], "mortal", "fleet", will=Will("sensors/gone", b""))
+        expected = {
+            "clients of the listener tcp:default that are disconnected: 1",
+            "clients of the listener tcp:default that may be refused at their next login: 2",
+            "clients that get a stricter mqtt.max_topic_levels at their next login: 7",
+            "clients that subscribe to commands/${clientid}/reset and lose it: 6", "clients that publish to sensors/${clientid} and lose it: 1",
+            "clients that lose their will on sensors/gone: 1", "clients that lose the right to subscribe to commands/+/reset: 7",
+            "clients that lose the right to publish to sensors/#: 7", "clients that gain the right to publish to debug/#: 7"}
+
+        def cost() -> set[str]:
+            return {line.removeprefix("Cost: ") for line in first.ask("import", export, "--dry-run").splitlines()[1:]}
+        until(lambda: cost() == expected, WAIT, lambda: cost() ^ expected)      # a partition may be changing its leader
+        self.assertEqual(len(found(api.call("POST", "/listeners/tcp:default/stop", dry_run=True))["clients_refused tcp:default"]), 8)
+        self.assertEqual([self.code(node) for node in nodes], [0, 0, 0])
+        asked = self.dry_run(api, "PUT", "authorization.http", {"url": f"http://127.0.0.1:{self.free_port()}/"})
+        self.assertEqual(len(found(asked, "unknown")["rights_unknown tcp:default"]), 8)
+        devices[0].publish("debug/a", qos=1, expect=(DENIED,))
+        self.ctl(first, "import", export)
+        devices[0].publish("debug/a", qos=1, expect=(0, 0x10))
+        devices[0].publish("sensors/d0", qos=1, expect=(DENIED,))
+
+    def test_nodes_that_are_too_old_or_down_are_named(self) -> None:
+        nodes = self.cluster(2, start=False)
+        nodes[1].program = released(RELEASE_0_4_0)
+        nodes.start()
+        for node in nodes:
+            self.connected(node, timeout=WAIT)
+        change = ("config", "set", "mqtt.allow_anonymous", "false", "--dry-run")
+        self.assertRegex(nodes[0].ask(*change), "next login: 2\nToo old to try its clients: covey@n2\n$")
+        self.assertRegex(nodes[1].ask(*change), "next login: 2\n$")
+        nodes[1].stop()
+        self.assertRegex(nodes[0].ask(*change), "next login: 1\nNot counted: covey@n2\n$")
+
+
+if __name__ == "__main__":
+    unittest.main()
