@@ -37,20 +37,17 @@ static json_t *rule_filters_list(const struct rule_registry *rules)
     return all;
 }
 
-json_t *access_trial_run(const struct admin_env *env, const struct generation *now, const struct config *next,
-                         const json_t *change)
+json_t *access_trial_run(const struct admin_env *env, const struct generation *now,
+                         const struct generation *next, const json_t *change)
 {
-    json_t *names = json_object(), *rule_filters = next ? rule_filters_list(env->conf.rule_registry) : NULL;
-    struct generation *g = next ? generation_new(now->conf, names, next, NULL) : NULL;
-    struct trial_conf conf = {.sides = {access_conf_of(now), access_conf_of(g ? g : now)},
+    json_t *rule_filters = next ? rule_filters_list(env->conf.rule_registry) : NULL;
+    struct trial_conf conf = {.sides = {access_conf_of(now), access_conf_of(next ? next : now)},
                               .changes_settings = next != NULL,
                               .change = change,
                               .rule_filters = rule_filters};
     if (next)
-        config_diff(now->conf, next, on_tried_difference, &conf);
+        config_diff(now->conf, next->conf, on_tried_difference, &conf);
     json_t *result = census_run(env, &conf);
-    generation_free(g);
     json_decref(rule_filters);
-    json_decref(names);
     return result;
 }

@@ -10,6 +10,6 @@ struct admin_env;
 
 /* Implements admin_conf.clients_try. `next` is NULL if the change leaves the configuration as it is. */
 struct json_t *access_trial_run(const struct admin_env *env, const struct generation *now,
-                                const struct config *next, const struct json_t *change);
+                                const struct generation *next, const struct json_t *change);
 
 #endif

@@ -111,7 +111,7 @@ static json_t *on_clients_try(const struct admin_env *env, const json_t *stored,
     const struct generation *now = reload_generation(p->reload);
     struct generation *next =
         stored ? reload_candidate(p->reload, stored, json_object_get(change, "switches")) : NULL;
-    json_t *result = next || !stored ? access_trial_run(env, now, next ? next->conf : NULL, change) : NULL;
+    json_t *result = next || !stored ? access_trial_run(env, now, next, change) : NULL;
     generation_free(next);
     return result;
 }

@@ -18,7 +18,7 @@ STORED = [(SESSION_EXPIRY, 600)]
 def found(answer: Answer, field: str = "cost") -> dict[str, Any]:
     """The clients of each row, or else its count, by its kind, name and detail."""
     return {" ".join(row[key] for key in ("kind", "name", "action", "stranger", "topic") if key in row): sorted(row.get("clients", [])) or row["count"]
-            for row in answer.data.get(field, [])}
+            for row in answer.data[field]}
 
 
 class Trials(CostCase):
@@ -64,6 +64,12 @@ class Trials(CostCase):
             "bridge_traffic_lost up plant/#": ["$bridge/up"], "history_traffic_lost past plant/#": 1, "retained_hidden tcp:default": 1})
         self.ctl(node, "config", "set", "mqtt.client_attrs", tenants)
         self.assertEqual([self.code(node, username=name, password=PASSWORD.encode()) for name in ("plain", "anna@acme")], [DENIED, 0])
+        self.assertEqual(found(self.dry_run(node.api, "PUT", "listeners.ws.default.all_tenants", "false")), {
+            "clients_disconnected ws:default": ["backend"], "rights_lost tenants/+/# publish": ["backend"],
+            "rights_lost tenants/+/# subscribe": ["backend"]})
+        self.assertIn("strangers_admitted tcp:default other_tenant", found(self.dry_run(node.api, "DELETE", "mqtt.client_attrs")))
+        gone = node.api.delete("/authentication/password_based:built_in_database/users/plain", dry_run=True)
+        self.assertEqual(found(gone), {"clients_disconnected ws:default": ["backend"], "clients_refused ws:default": ["backend"]})
 
     def test_an_import_on_three_nodes_counts_each_client_once(self) -> None:
         nodes, api = self.api_cluster(with_http=(0,), settings={"node.workers": 4, "authorization.built_in_database": True})

@@ -264,12 +264,12 @@ static void topics_judge(const struct census *w, const struct known_client *k)
         publishes_judge(w, &p, s);
 }
 
-static void traffic_judge(struct trial *t, const struct session *s)
+static void traffic_judge(struct trial *t, const struct session *s, const struct settings *listener)
 {
     const size_t prefix_n = sizeof BRIDGE_ID_PREFIX - 1;
     for (uint32_t i = 0; t->moves_topics && i < s->subs_n && i < STARVED_SUBSCRIPTIONS_MAX; i++) {
         const struct bytes filter = route_filter(s->subs[i]->route);
-        if (!mounts_starve(t, filter))
+        if (!mounts_starve(t, filter, listener))
             continue;
         if (client_id_is_bridge(session_id(s)))
             trial_rows_add(
@@ -293,7 +293,7 @@ static void session_judge(const struct census *w, const struct session *s)
     client_describe(&k, t);
     const struct trial_listener *l = k.client.listener;
     if (!l || !l->mount_filter[BEFORE])
-        traffic_judge(t, s);
+        traffic_judge(t, s, l && l->conf[AFTER] ? l->conf[AFTER]->settings : NULL);
     if (client_id_is_bridge(session_id(s)) ||
         (l && l->conf[BEFORE] && l->conf[BEFORE]->settings->is_internal))
         return;

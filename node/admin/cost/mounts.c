@@ -2,6 +2,7 @@
 #include "node/admin/cost/mounts.h"
 
 #include "node/admin/kit/retained_walk.h"
+#include "node/core/access/tenant.h"
 #include "node/core/history/definition.h"
 #include "proto/base/mem.h"
 #include "proto/topic/intersect.h"
@@ -20,7 +21,8 @@ static char *mount_filter_new(struct trial *t, const char *mountpoint)
     return mem_dup(t->name.p, t->name.n);
 }
 
-static bool listener_starves(struct trial *t, const struct trial_listener *l, struct bytes filter)
+static bool listener_starves(struct trial *t, const struct trial_listener *l, struct bytes filter,
+                             const struct settings *reader)
 {
     const struct bytes old = bytes_str(l->mount_filter[BEFORE]), next = bytes_str(l->mount_filter[AFTER]);
     struct bytes level;
@@ -36,22 +38,25 @@ static bool listener_starves(struct trial *t, const struct trial_listener *l, st
     t->name.n = 0;
     uint8_t *moved = buffer_add(&t->name, next.n - 1 + topic.n - at);
     bytes_put(bytes_put(moved, bytes_of(next.p, next.n - 1)), bytes_of(topic.p + at, topic.n - at));
+    if (reader && listener_is_barred_from(t->conf->sides[AFTER].node, reader, bytes_of(NULL, 0),
+                                          buffer_bytes(&t->name)))
+        return !l->conf[BEFORE]->settings->has_tenants;
     /* A filter within the new mountpoint has been made for it. */
     return !topic_filters_intersect(filter, bytes_of(moved, t->name.n), NULL) &&
            !(next.n > old.n && topic_filter_covers(next, filter));
 }
 
-bool mounts_starve(struct trial *t, struct bytes filter)
+bool mounts_starve(struct trial *t, struct bytes filter, const struct settings *reader)
 {
     for (const struct trial_listener *l = t->listeners; l < t->listeners + t->listeners_n; l++)
-        if (l->mount_filter[BEFORE] && listener_starves(t, l, filter))
+        if (l->mount_filter[BEFORE] && listener_starves(t, l, filter, reader))
             return true;
     return false;
 }
 
 static void reader_judge(struct trial *t, enum row_kind kind, const char *name, const char *filter)
 {
-    if (mounts_starve(t, bytes_str(filter)))
+    if (mounts_starve(t, bytes_str(filter), NULL))
         trial_rows_add(&t->rows, (struct row_key){kind, bytes_str(name), bytes_str(filter)}, 1);
 }
 
@@ -82,7 +87,7 @@ static bool on_retained_judged(void *trial, struct bytes topic, struct bytes rec
     t->judged++;
     trial_rows_turn(&t->rows, bytes_of(NULL, 0));
     for (const struct trial_listener *l = t->listeners; l < t->listeners + t->listeners_n; l++)
-        if (l->mount_filter[BEFORE] && listener_starves(t, l, topic))
+        if (l->mount_filter[BEFORE] && listener_starves(t, l, topic, NULL))
             trial_count(t, ROW_RETAINED_HIDDEN, bytes_str(l->conf[BEFORE]->name));
     return true;
 }

@@ -9,8 +9,9 @@
 
 /* Finds such listeners, and counts the rules and histories that lose their messages. */
 void mounts_judge(struct trial *t);
-/* Returns true if a whole filter matches messages of such a listener now, and no longer after the change. */
-bool mounts_starve(struct trial *t, struct bytes filter);
+/* Returns true if a whole filter matches messages of such a listener now, and no longer after the change.
+ * `reader` is the subscriber's listener, or NULL. */
+bool mounts_starve(struct trial *t, struct bytes filter, const struct settings *reader);
 /* Counts the retained messages that their clients no longer see. */
 void mounts_retained_count(struct trial *t);
 

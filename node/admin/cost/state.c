@@ -144,6 +144,24 @@ static void new_bans_read(struct trial *t, const json_t *items)
     }
 }
 
+static void tenant_entries_make(struct trial *t)
+{
+    const struct settings *node = t->conf->sides[BEFORE].node;
+    const struct bytes tail = bytes_str("+/#");
+    size_t text_n = 1;
+    t->tenant_entries_n = node->tenant_roots_n;
+    for (uint32_t i = 0; i < node->tenant_roots_n; i++)
+        text_n += strlen(node->tenant_roots[i]) + tail.n;
+    t->tenant_entries = mem_alloc(node->tenant_roots_n * sizeof *t->tenant_entries + text_n);
+    uint8_t *text = (uint8_t *)(t->tenant_entries + node->tenant_roots_n);
+    for (uint32_t i = 0; i < node->tenant_roots_n; i++) {
+        struct bytes filter = bytes_keep(&text, bytes_str(node->tenant_roots[i]));
+        filter.n += bytes_keep(&text, tail).n;
+        t->tenant_entries[i] =
+            (struct acl_rule){.actions = ACL_ACTIONS, .has_filter = true, .filter = filter};
+    }
+}
+
 /* ---- listeners ---- */
 
 static const struct io_listener_conf *listener_conf_find(const struct access_conf *conf, const char *name)
@@ -200,6 +218,7 @@ bool trial_init(struct trial *t, const struct admin_env *env, const struct trial
     records_read(t, json_object_get(conf->change, "devices"));
     new_bans_read(t, json_object_get(conf->change, "bans"));
     sources_compare(t);
+    tenant_entries_make(t);
     listeners_pair(t);
     return side_init(t, BEFORE) && side_init(t, AFTER);
 }
@@ -217,6 +236,7 @@ void trial_fini(struct trial *t)
     }
     bans_fini(&t->bans);
     trial_rows_fini(&t->rows);
+    free(t->tenant_entries);
     free(t->listeners);
     free(t->lost_sources);
     free(t->records);

@@ -57,6 +57,9 @@ struct trial {
     uint32_t *lost_sources; /* as credential.origin */
     uint32_t lost_sources_n;
     bool has_source_acl_changed; /* a user source with ACL entries comes, goes or changes */
+    struct acl_rule
+        *tenant_entries; /* their filters, such as tenants/+/#, match the present tenants' topics */
+    uint32_t tenant_entries_n;
     struct trial_listener *listeners;
     uint32_t listeners_n;
     bool moves_topics;      /* a listener has a mount_filter */

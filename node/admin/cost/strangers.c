@@ -2,6 +2,7 @@
 #include "node/admin/cost/strangers.h"
 
 #include "node/admin/cost/topics.h"
+#include "node/core/access/tenant.h"
 #include "node/io/access.h"
 
 static void stranger_count(struct trial *t, const struct trial_listener *l, const char *stranger)
@@ -51,6 +52,14 @@ static void unnamed_topic_try(struct trial *t, const struct trial_client *c)
         stranger_count(t, c->listener, "unnamed_topic");
 }
 
+static bool reaches_tenants(const struct trial *t, const struct trial_listener *l, enum side side,
+                            struct bytes filter)
+{
+    const struct settings *set = l->conf[side]->settings;
+    return !set->has_tenants &&
+           !listener_is_barred_from(t->conf->sides[side].node, set, bytes_of(NULL, 0), filter);
+}
+
 /* These guards are compared as a whole, because no single stranger stands for all whom they keep out. */
 static void guards_compare(struct trial *t, const struct trial_listener *l)
 {
@@ -63,6 +72,9 @@ static void guards_compare(struct trial *t, const struct trial_listener *l)
         stranger_count(t, l, "denied_address");
     if (old->settings->has_tenants && !next->settings->has_tenants)
         stranger_count(t, l, "no_tenant");
+    for (const struct acl_rule *e = t->tenant_entries; e < t->tenant_entries + t->tenant_entries_n; e++)
+        if (!reaches_tenants(t, l, BEFORE, e->filter) && reaches_tenants(t, l, AFTER, e->filter))
+            stranger_count(t, l, "other_tenant");
 }
 
 static void listener_strangers_judge(struct trial *t, struct shard *sh, struct trial_listener *l)

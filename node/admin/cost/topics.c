@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/cost/topics.h"
 
+#include "node/core/access/tenant.h"
 #include "node/core/mount.h"
 #include "node/core/shard_i.h"
 #include "node/rights/acl_user.h"
@@ -19,13 +20,20 @@ enum {
 enum right { RIGHT_DENIED, RIGHT_ASKED, RIGHT_ALLOWED };
 enum shift { SHIFT_NONE, SHIFT_LOST, SHIFT_GAINED };
 
+static bool is_barred_on(const struct topic_trial *p, enum side side, struct bytes topic)
+{
+    const struct trial_rights *r = &p->sides[side];
+    return r->listener && listener_is_barred_from(p->trial->conf->sides[side].node, r->listener,
+                                                  mount_prefix(r->mount), topic);
+}
+
 static enum right right_of(const struct topic_trial *p, enum side side, unsigned request, struct bytes topic)
 {
     const struct trial_rights *r = &p->sides[side];
     const struct settings *node = p->trial->conf->sides[side].node;
     const struct gate_rules rules = p->trial->rules[side];
     bool is_whole = true;
-    if (mount_hides(r->mount, node, r->who.has_tenant, topic))
+    if (mount_hides(r->mount, node, r->who.has_tenant, topic) || is_barred_on(p, side, topic))
         return RIGHT_DENIED;
     if (r->is_superuser || (request & AS_FILTER && node->acl_lets_subscribe))
         return RIGHT_ALLOWED;
@@ -75,11 +83,26 @@ static bool is_same_client(const struct trial_rights *a, const struct trial_righ
            bytes_eq(a->who.cert_name, b->who.cert_name) && bytes_eq(a->who.attrs, b->who.attrs);
 }
 
+/* The topics of tenants are tried like an entry, for a client that becomes a back end or stops being one. */
+static void tenant_entries_add(struct topic_trial *p)
+{
+    const struct trial *t = p->trial;
+    for (uint32_t i = 0; i < t->tenant_entries_n && p->entries_n[AFTER] < TRIAL_ENTRIES_MAX; i++) {
+        const struct acl_rule *entry = &t->tenant_entries[i];
+        if (is_barred_on(p, BEFORE, entry->filter) == is_barred_on(p, AFTER, entry->filter))
+            continue;
+        p->entries[AFTER][p->entries_n[AFTER]++] = entry;
+        p->common_n = 0;
+    }
+}
+
 bool topic_trial_begin(struct topic_trial *p)
 {
     const struct trial *t = p->trial;
     const bool is_same = is_same_client(&p->sides[BEFORE], &p->sides[AFTER]);
     const uint32_t *n = p->entries_n;
+    if (is_same && t->acl[BEFORE] == t->acl[AFTER] && !t->conf->changes_settings)
+        return false;
     for (enum side side = 0; side < SIDES; side++) {
         const struct acl_client *who = &p->sides[side].who;
         const struct acl_rule **v = p->entries[side];
@@ -92,9 +115,8 @@ bool topic_trial_begin(struct topic_trial *p)
     while (is_same && p->common_n < n[BEFORE] && p->common_n < n[AFTER] &&
            bytes_eq(p->entries[BEFORE][p->common_n]->text, p->entries[AFTER][p->common_n]->text))
         p->common_n++;
+    tenant_entries_add(p);
     const bool is_cut = n[BEFORE] == TRIAL_ENTRIES_MAX || n[AFTER] == TRIAL_ENTRIES_MAX;
-    if (is_same && t->acl[BEFORE] == t->acl[AFTER] && !t->conf->changes_settings)
-        return false;
     p->tries_left =
         CLIENT_STEPS_MAX / (TRY_STEPS + (is_cut ? acl_rules(t->acl[BEFORE]) + acl_rules(t->acl[AFTER]) : 0) +
                             n[BEFORE] + n[AFTER]);

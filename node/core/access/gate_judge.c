@@ -377,7 +377,8 @@ struct verdict gate_judge_will(const struct conn *c, struct bytes client_id, str
         gate_owner_note(sh, conn_extra(c)->acl);
     topic = delayed_topic(topic, own_time_clock(sh));
     /* The client has no mountpoint yet. A will that gets one is judged when it is published. */
-    if (!bytes_str(c->settings->mountpoint).n && listener_is_barred_from(sh->settings, c->settings, topic))
+    if (!bytes_str(c->settings->mountpoint).n &&
+        listener_is_barred_from(sh->settings, c->settings, bytes_of(NULL, 0), topic))
         return (struct verdict){.by = VERDICT_TENANT};
     if (!sh->gate.acl || c->is_superuser)
         return of_superuser;

@@ -74,10 +74,11 @@ static bool session_is_barred(const struct session *s)
            (listener->is_tenant_access_local && s->partition && !s->is_proxy);
 }
 
-bool listener_is_barred_from(const struct settings *node, const struct settings *listener, struct bytes topic)
+bool listener_is_barred_from(const struct settings *node, const struct settings *listener, struct bytes mount,
+                             struct bytes topic)
 {
     return !listener->has_tenants && listener->tenant_access == TENANT_ACCESS_NONE &&
-           topic_tenant(node, topic).n;
+           mounted_topic_has_tenant(node, mount, topic);
 }
 
 bool session_is_barred_from(const struct session *s, struct bytes topic)

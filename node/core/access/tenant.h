@@ -24,8 +24,8 @@ struct bytes topic_tenant(const struct settings *node, struct bytes topic);
 
 /* ---- a client without a tenant is barred from all tenants' topics, unless it is a back end ---- */
 
-/* Returns true if the listener's clients may not use the whole topic. */
-bool listener_is_barred_from(const struct settings *node, const struct settings *listener,
+/* Returns true if the listener's clients may not use the topic behind this mountpoint. */
+bool listener_is_barred_from(const struct settings *node, const struct settings *listener, struct bytes mount,
                              struct bytes topic);
 /* As above, for a session with an identity, and a topic or filter as its client has it. */
 bool session_is_barred_from(const struct session *s, struct bytes topic);
