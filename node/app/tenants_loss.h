@@ -2,16 +2,16 @@
 #ifndef COVEY_APP_TENANTS_LOSS_H
 #define COVEY_APP_TENANTS_LOSS_H
 
-/* Finds a listener that would lose its tenants by mistake. Only `client_attrs: {}` and the removal of a
- * cluster setting turn tenants off. For the next start, the file `tenant_listeners` of the data directory has
- * the listeners with tenants: {ID: whether the node's own configuration gives them}. */
+/* Finds a listener that would lose its tenants by mistake. Only `client_attrs: {}` and the removal or undo of
+ * a cluster setting turn tenants off. For the next start, the file `tenant_listeners` of the data directory
+ * has the listeners with tenants: {ID: whether the node's own configuration gives them}. */
 
 #include "node/app/config/config_load.h"
 
 struct log_sink;
 
 enum tenants_change {
-    TENANTS_RELOAD, /* also the removal of a cluster setting; settings from other nodes were checked there */
+    TENANTS_RELOAD, /* also an unset and an undo; settings from other nodes were checked there */
     TENANTS_SET,    /* a cluster setting gets a value */
     TENANTS_IMPORT, /* an import may not turn tenants off, even with {} */
 };

@@ -72,7 +72,7 @@ class Replacing(PartitionCase, ApiCase):
         self.assertTrue(serves(ports[0].number, "server.pem"))
         undo = self.replace(nodes[0], "alice.pem", "alice.key").split("covey ctl ")[1].split()[:3]
         until(lambda: all(serves(port.number, "alice.pem") for port in ports), WAIT, nodes.log)
-        shown = nodes.log() + nodes[0].cli("config", "show").stdout + "".join(self.ctl(nodes[0], *words) for words in (["config", "list"], ["events"]))
+        shown = nodes.log() + nodes[0].cli("config", "show").stdout + self.ctl(nodes[0], "config", "list") + self.ctl(nodes[0], "events", "list")
         self.assertNotIn("PRIVATE KEY", shown)
         self.ctl(nodes[1], *undo)
         until(lambda: all(serves(port.number, "server.pem") for port in ports), WAIT, nodes.log)

@@ -35,7 +35,8 @@ class OneNode(TenantsCase):
         early, worker, dying = self.client(node, True), self.client(node, True), self.connected(node, ws=True, connect={"will": wire.Will(SECRET, b"will")})
         early.subscribe("#", 1)
         worker.subscribe("$share/g/#", 1)
-        self.ctl(node, "config", "set", f"{TCP}.client_attrs", "{tenant: acme}")
+        for attrs in ("{site: a}", "{tenant: acme}"):
+            self.ctl(node, "config", "set", f"{TCP}.client_attrs", attrs)
         device, late, reader = self.client(node), self.client(node, True), self.client(node, True)
         device.publish("secret", b"x", 1, retain=True)
         device.subscribe("#", 1)

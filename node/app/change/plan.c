@@ -28,7 +28,7 @@ static void tenants_rule(struct planning *p)
     const char *key;
     json_t *state;
     json_object_foreach (p->change->keys, key, state) {
-        if (setting_is_set(state))
+        if (setting_is_set(state) && p->change->way != CHANGE_UNDO)
             how = p->change->way == CHANGE_IMPORT ? TENANTS_IMPORT : TENANTS_SET;
         if (how == TENANTS_IMPORT && tenants_loss_in_setting(p->before, key, json_object_get(p->after, key)))
             plan_refuse(&p->plan, "it would turn tenants off");
