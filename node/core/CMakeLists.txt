@@ -147,6 +147,7 @@ covey_library(NAME node_core SOURCES
   memory/pressure.c
   memory/queue_memory.c
   memory/queue_walks.c
+  memory/store_pace.c
   queue/alarms.c
   queue/budget.c
   queue/id_wait.c

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/publication_route.h"
 
+#include "node/core/memory/store_pace.h"
 #include "node/core/retain/delayed.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
@@ -39,6 +40,8 @@ publish_features_ask(struct shard *sh, struct publication *p, const struct match
 
 enum reason publication_route_special(struct shard *sh, struct publication *p, const struct match *match)
 {
+    if ((p->m.retain || match->special == TOPIC_DELAYED) && !p->m.qos && p->conn)
+        store_pace(p->conn);
     if (unlikely(match->special == TOPIC_DELAYED))
         return delayed_publish(sh, p);
     if (POINT_IS_ON(sh, publish) && !publish_features_ask(sh, p, &match))

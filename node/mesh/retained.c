@@ -2,6 +2,7 @@
 #include "node/core/retain/retained.h"
 #include "node/core/clock/own_time.h"
 #include "node/kit/hlc.h"
+#include "node/kit/memory_budget.h"
 #include "node/kit/patience.h"
 
 #include "node/mesh/mesh_i.h"
@@ -22,8 +23,9 @@ enum {
     AGAIN_MS = 500,         /* a disk that is full again each time is left alone for longer and longer */
     AGAIN_MAX_MS = 10000,
     FRAME_BYTES = 256 << 10,
-    SHARE_OF_RING = 8,           /* of the link's ring, so that it never counts as congested by this */
-    ARRIVING_BYTES_MAX = 8 << 20 /* applied and not yet stored */
+    SHARE_OF_RING = 8, /* of the link's ring, so that it never counts as congested by this */
+    ARRIVING_EXCESS_BYTES_MAX = 64 << 20, /* beyond ARRIVING_BYTES_MAX, of changes that nobody asked for */
+    ARRIVING_BYTES_MAX = 8 << 20          /* applied and not yet stored */
 };
 
 struct retaining {
@@ -131,12 +133,26 @@ static bool on_has_room(void *ctx, uint32_t peer)
     return peer_is_reachable(p) && p->link.ring_bytes < p->link.ring_bytes_max / SHARE_OF_RING;
 }
 
+/* No publisher of QoS 0 waits for this node's store. While that is far behind, such a change is left to the
+ * next comparison. */
+static bool change_is_postponed(const struct mesh *m, struct bytes record)
+{
+    struct message_in message;
+    uint64_t origin;
+    return retained_arriving(m->node) > ARRIVING_BYTES_MAX + memory_budget(ARRIVING_EXCESS_BYTES_MAX) &&
+           msg_record_view(record, m->wall_ms, &message, &origin) && !message.qos;
+}
+
 static void on_apply(void *ctx, uint32_t peer, const struct rpc_retained_item *item)
 {
     struct mesh *m = ctx;
     uint64_t ahead_ms = m->peers[peer]->skew.ahead_ms, changed_ms = own_time_changed(m->node, item->stamp);
     if (retained_has_faded(retained_fades_ms(changed_ms, item->record, ahead_ms), m->wall_ms)) {
         MESH_COUNT(m, RETAINED_STALE);
+        return;
+    }
+    if (change_is_postponed(m, item->record)) {
+        m->retained->has_lost = true;
         return;
     }
     struct mail mail = retained_mail(m->node, item->key, item->stamp, item->node, item->record);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/retain/retained.h"
+#include "node/core/memory/store_pace.h"
 #include "node/core/roam/handoff.h"
 #include "node/core/session/blobs.h"
 #include "node/core/session/pending.h"
@@ -259,6 +260,7 @@ void shard_on_stored(struct shard *sh, enum err result)
     if (result != OK)
         on_failure(sh, result);
     batch_end(sh, result);
+    store_pace_resume(sh);
     if (result == OK)
         return;
     store_batch_init(&since);

@@ -58,6 +58,7 @@ struct persist {
     uint8_t is_wanted;       /* a batch is wanted soon, whatever subscribers acknowledge */
     uint8_t has_retained;    /* `ops` has a change of a retained message that is not deferred */
     uint8_t is_hurried;      /* somebody waits for `ops`, deferred or not: see persist_hurry() */
+    uint8_t has_paused;      /* publishers, see memory/store_pace.h */
     uint8_t is_stopping;
     uint8_t in_flight;
     uint8_t has_failed;        /* the last commit failed */

@@ -172,6 +172,21 @@ static void a_stuck_clean_session_stops_growing_and_then_ends(void **state)
     client_lose(&quick);
 }
 
+static void retained_messages_with_qos_0_wait_for_the_store(void **state)
+{
+    struct broker *b = *state;
+    struct client c;
+    open_sender(b, &c, &sender);
+    memory_budgets_scale(1 << 20, 1);
+    for (unsigned i = 0; i < 100 && !c.conn.read_paused; i++)
+        client_publish(&c, RETAIN, 0, "t", text_of(i));
+    memory_budgets_scale(0, 1);
+    assert_true(c.conn.read_paused);
+    broker_commit(b);
+    assert_false(c.conn.read_paused);
+    client_lose(&c);
+}
+
 static void budgets_shrink_with_the_limit(void **state)
 {
     (void)state;
@@ -193,6 +208,7 @@ int main(void)
         BROKER_TEST(a_session_that_stops_being_persistent_keeps_its_messages),
         BROKER_TEST(a_queue_waits_on_disk_until_there_is_room),
         BROKER_TEST(a_stuck_clean_session_stops_growing_and_then_ends),
+        BROKER_TEST(retained_messages_with_qos_0_wait_for_the_store),
         cmocka_unit_test(budgets_shrink_with_the_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
