@@ -8,6 +8,9 @@
  * the start stamps are put in order. */
 
 enum { SWEEP_STEP = 1000, ADOPT_STEP = 4096 };
+enum {
+    SWEEP_ROW_BYTES = 8192
+}; /* a larger row counts as several, because the store verifies all its bytes */
 /* Between two looks: when there was nothing, when there was something. Where there is much, which is this
  * part of what was looked at, the next look follows in the next turn. */
 enum { SWEEP_REST_MS = 1000, SWEEP_MS = 100, SWEEP_MUCH = 8 };
@@ -22,9 +25,11 @@ static unsigned sweep(struct shard *sh, enum store_table t, uint8_t *at, uint32_
 {
     struct store_walk w = {.reader = sh->reader, .table = t, .behind = bytes_of(at, *at_n)};
     unsigned n = 0, removed = 0;
-    for (; n < SWEEP_STEP && store_walk_next(&w); n++) {
-        if (w.result == OK)
-            removed += fn(sh, w.key, w.value);
+    while (n < SWEEP_STEP && store_walk_next(&w)) {
+        const unsigned rows = 1 + (w.result == OK ? w.value.n / SWEEP_ROW_BYTES : 0);
+        n += rows;
+        if (w.result == OK && fn(sh, w.key, w.value))
+            removed += rows;
         *at_n = w.key.n;
         memcpy(at, w.key.p, w.key.n);
     }
