@@ -51,6 +51,7 @@ ROUTES = (
     ("history create", "h t", "POST /histories"),
     ("history delete", "x", "DELETE /histories/{name}"),
     ("history set", "x --qos 1", "PUT /histories/{name}"),
+    ("listeners certificate", "x CERT KEY", "PUT /listeners/{id}/certificate"),
     ("listeners restart", "x", "POST /listeners/{id}/restart"),
     ("listeners start", "x", "POST /listeners/{id}/start"),
     ("listeners stop", "x", "POST /listeners/{id}/stop"),

@@ -136,16 +136,18 @@ class Nodes(TenantsCase):
         usual, swapped = {f"{TCP}.client_attrs": ACME, f"{WS}.client_attrs": "{}"}, {f"{TCP}.client_attrs": "{}"}
         nodes = self.cluster(3, {"cluster.without_majority": "refuse", "node.workers": 4}, each={0: swapped, 1: usual, 2: usual}, disk=self.quiet_disk())
         self.await_spread(nodes)
+        device, back_end, stranger = self.client(nodes[1]), self.client(nodes[1], True), self.client(nodes[0], True)
+        until(lambda: not self.reaches(stranger), WAIT, nodes.log)
         sessions = [(f"{kind}{n}", kind == "stranger") for kind in ("backend", "stranger") for n in range(9)]
         for name, ws in sessions:
             client = self.connected(nodes[0], name, STORED, ws=ws, timeout=WAIT)
             client.subscribe("#", 1)
             client.disconnect()
-        self.client(nodes[1]).publish("before", qos=1)
+        device.publish("before", qos=1)
         nodes[2].kill()
         nodes.await_state("degraded")
-        self.client(nodes[1]).publish("after", qos=1)
-        self.client(nodes[1], True).publish("public", qos=1)
+        device.publish("after", qos=1)
+        back_end.publish("public", qos=1)
         for name, is_stranger in sessions:
             def resumed(name: str = name) -> Raw | None:
                 """At the back ends' listener, which withholds nothing that the leader has queued."""
