@@ -61,7 +61,8 @@ class Replacing(PartitionCase, ApiCase):
         for port in ports:
             self.addCleanup(port.free)
         nodes = self.cluster(2, {f"{OPTIONS}.certfile": f"{certs()}/server.pem", f"{OPTIONS}.keyfile": f"{certs()}/server.key"}, start=False,
-                             each={i: {"listeners.ssl.default.enable": True, "listeners.ssl.default.bind": f"127.0.0.1:{port.number}"} for i, port in enumerate(ports)})
+                             each={i: {"listeners.ssl.default.enable": True, "listeners.ssl.default.bind": f"127.0.0.1:{port.number}"}
+                                   for i, port in enumerate(ports)})
         nodes[1].program = released(RELEASE_0_4_0)
         nodes.start()
         self.assertIn("upgrade it first", self.replace(nodes[0], "alice.pem", "alice.key", status=1))
