@@ -4,7 +4,7 @@
 
 /* An edit is what a change does to one user, one ACL or one switch. The undo log keeps edits in this form:
  *
- *     u8 kind | be16 length | name | state before | state after
+ *     u8 kind | be16 length | name | be32 kept_n | state before | state after
  *     state: u8 flags | be64 digest | be32 length | value
  *
  * Of a user's new password hash it has only the digest. No I/O. */
@@ -28,6 +28,7 @@ struct device_edit {
     uint8_t kind; /* enum registry_kind, or DEVICE_EDIT_SWITCH */
     struct bytes name;
     struct device_state before, after;
+    uint32_t kept_n; /* a new ACL is so many bytes of the old one, and then after.value */
 };
 
 /* The record may be NULL, or a tombstone. */

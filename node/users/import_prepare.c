@@ -9,7 +9,7 @@
 
 /* The bytes of a stored user besides its name and hash, the same in the undo log, and the factor for
  * half-empty pages. */
-enum { STORED_OVERHEAD_BYTES = 48, UNDO_OVERHEAD_BYTES = 32, STORED_FACTOR = 2 };
+enum { STORED_OVERHEAD_BYTES = 48, UNDO_OVERHEAD_BYTES = 36, STORED_FACTOR = 2 };
 
 /* What a dry run has in place of a new hash. No password fits it. */
 #define DRY_RUN_HASH \
