@@ -7,7 +7,7 @@ from tree import Tree
 
 LIST = "node/app/modules.c"
 MODULE = re.compile(r"^const struct admin_module (\w+)_module = (\{.*?\};)$", re.M | re.S)
-TABLE = re.compile(r"^const struct (?:api_route|command|alarm_help|ctl_listing|ctl_question) (\w+)\[\] =", re.M)
+TABLE = re.compile(r"^const struct (?:api_route|command|alarm_help|ctl_listing) (\w+)\[\] =", re.M)
 ALARM_ROW = re.compile(r"\[(ALARM_\w+)\] =")
 ENUM = re.compile(r"\benum\b[\w\s]*\{[^}]*\}")
 

@@ -19,7 +19,7 @@ NOT_SHOWN = re.compile(r"node/(import|emqx_api|app|admin/(command|dashboard))/|n
 # The strings in these calls, in these macros and in tables of these types are help texts, or are not for people.
 CALLS = re.compile(r"\b(LOG|log_line|CHECK|_Static_assert|json_pack|f?printf|fputs|str(case)?str|strn?cmp"
                    r"|exposition_\w+|API_\w+|\w*KEYS?|\w+_FIELDS|call_fail)$")
-TABLES = re.compile(r"struct (admin_module|alarm_help|api_field|api_route|api_shape|command|ctl_listing|ctl_question|metric|schema_key|rule_function)\b[^(=]*="
+TABLES = re.compile(r"struct (admin_module|alarm_help|api_field|api_route|api_shape|command|ctl_listing|metric|schema_key|rule_function)\b[^(=]*="
                     r"|#define \w*(FIELDS|CALLS|COLUMNS)\b")
 NOT_PROSE = re.compile(r'covey [a-z]+( key)?$|[A-Z]{3,} [^ ]*(,| =|\(|/mqtt)|[A-Z][\w-]+: \w+/|\{\\"|def |GET, |deny all|(Client|Server) Key$')
 STRING = r'"(?:\\.|[^"\\\n])*"'
