@@ -48,12 +48,15 @@ class DataLimit(Case):
         upload_together([self.connected(node, timeout=WAIT) for _ in range(40)], bytes(8 * MB))
         self.assertLess(memory_kb(node, "VmHWM") << 10, 128 * MB)
 
-    def test_queues_of_stuck_readers_leave_room_for_others(self) -> None:
+    def test_queues_of_slow_readers_leave_room_for_others(self) -> None:
         node = self.limited()
         publisher, *readers = (self.connected(node, timeout=WAIT) for _ in range(17))
         for reader in readers:
             reader.subscribe(reader.id, 1)
-        reasons = {publisher.publish(reader.id, bytes(32_000), 1, expect=(0, 0x97)).reason for _ in range(520) for reader in readers}
+        reasons: set[int] = set()
+        for reader in readers * 20:
+            reasons |= {publisher.publish(reader.id, bytes(32_000), 1, expect=(0, 0x97)).reason for _ in range(26)}
+            reader.recv_publish()       # a reader that took nothing would be disconnected
         self.assertEqual(reasons, {0, 0x97})
         newcomer = self.connected(node, timeout=WAIT)
         newcomer.subscribe("report", 1)

@@ -187,6 +187,26 @@ static void retained_messages_with_qos_0_wait_for_the_store(void **state)
     client_lose(&c);
 }
 
+static void a_large_retained_message_waits_until_there_is_room(void **state)
+{
+    enum { BODY_BYTES = 5000 };
+    static uint8_t packet[3 + BODY_BYTES] = {PACKET_PUBLISH << 4 | RETAIN};
+    struct broker *b = *state;
+    struct client c;
+    put_text(varint_put(packet + 1, BODY_BYTES), "t");
+    open_sender(b, &c, &sender);
+    assert_int_equal(conn_feed(&c.conn, packet, sizeof packet), sizeof packet);
+    broker_commit(b);
+    use_percent(b, 82);
+    client_subscribe(&c, 1, "t", 0);
+    broker_wait(b, 500);
+    expect_suback(&c, 1, 0);
+    expect_nothing(&c);
+    use_percent(b, 60);
+    assert_true(client_has_packet(&c));
+    client_lose(&c);
+}
+
 static void budgets_shrink_with_the_limit(void **state)
 {
     (void)state;
@@ -209,6 +229,7 @@ int main(void)
         BROKER_TEST(a_queue_waits_on_disk_until_there_is_room),
         BROKER_TEST(a_stuck_clean_session_stops_growing_and_then_ends),
         BROKER_TEST(retained_messages_with_qos_0_wait_for_the_store),
+        BROKER_TEST(a_large_retained_message_waits_until_there_is_room),
         cmocka_unit_test(budgets_shrink_with_the_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
