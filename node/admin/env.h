@@ -191,6 +191,9 @@ struct admin_env {
     void *module_states[MODULES_MAX]; /* see module_state() */
 };
 
+/* Returns a key of the configuration in force, or NULL. */
+const struct admin_setting *admin_setting_find(const struct admin_env *env, const char *key);
+
 static inline bool admin_has_http(const struct admin_conf *conf)
 {
     return conf->http[ADMIN_HTTP].addr_n || conf->http[ADMIN_HTTPS].addr_n;

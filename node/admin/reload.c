@@ -51,3 +51,11 @@ void cautions_put(struct text *out, const json_t *warnings)
         text_add(out, "\n");
     }
 }
+
+const struct admin_setting *admin_setting_find(const struct admin_env *env, const char *key)
+{
+    for (size_t i = 0; i < env->conf.settings_n; i++)
+        if (strcmp(env->conf.settings[i].key, key) == 0)
+            return &env->conf.settings[i];
+    return NULL;
+}

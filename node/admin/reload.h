@@ -2,9 +2,12 @@
 #ifndef COVEY_ADMIN_RELOAD_H
 #define COVEY_ADMIN_RELOAD_H
 
-/* Reading the configuration again, as the admin thread asks for it: the whole of it counts, or nothing. */
+/* Reading the configuration again, as the admin thread asks for it. */
 
 #include "node/admin/env.h"
+
+/* The first line of the refusal of a reload that has_withdrawals. */
+#define RELOAD_PARTLY "Only the edits that withdraw rights are in force."
 
 struct text;
 
@@ -17,6 +20,7 @@ struct admin_change {
 struct admin_reload {
     bool is_good;
     bool follows_cluster; /* its settings and switches are in force, even if a file has a fault */
+    bool has_withdrawals; /* in spite of that fault, an edit of another file has withdrawn rights */
     const char *fault;    /* what is wrong, one line each: "covey.yaml:12: mqtt.max_inflght: unknown key" */
     const struct admin_change *changed; /* in force now */
     size_t changed_n;

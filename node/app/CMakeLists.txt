@@ -4,6 +4,7 @@ covey_library(NAME node_app
     change/costs.c
     change/logins.c
     change/plan.c
+    change/withdrawal.c
     cli/cli.c
     cli/cli_admins.c
     cli/cli_backup.c

@@ -4,6 +4,7 @@
 #include "node/admin/kit/ask.h"
 #include "node/admin/timeline/change_list.h"
 #include "node/app/change/plan.h"
+#include "node/app/change/withdrawal.h"
 #include "node/app/config/config_load.h"
 #include "node/app/config/config_show.h"
 #include "node/app/config/config_stored.h"
@@ -35,7 +36,7 @@ struct reload {
     struct admin_reload result;
     struct admin_change *changed, *restart; /* of result */
     struct scrub_conf scrub;
-    bool keeps_files; /* the run uses the files as they are in force */
+    bool keeps_files; /* a file is broken, so the others may only withdraw rights */
     bool has_changed;
     bool has_authn_server_changed, has_authz_server_changed, have_sources_changed;
     const struct admin_env *admin; /* has asked for the run */
@@ -124,10 +125,10 @@ static void on_live(void *ctx, const struct config_item *before, const struct co
 
 /* What is to be in force: as the file says, and where that needs a restart as it is. NULL: *fault says why.
  */
-static struct config *conf_read(struct reload *r)
+static struct config *conf_read(struct reload *r, enum candidate_files files)
 {
     struct candidate_request request = reload_request(r, r->stored);
-    request.files = r->keeps_files ? CANDIDATE_IN_FORCE : CANDIDATE_ON_DISK;
+    request.files = files;
     request.on_restart = on_fixed;
     request.ctx = r;
     const struct candidate next = candidate_build(&request);
@@ -179,14 +180,13 @@ static bool fresh_make(struct reload *r, const struct generation *g, struct fres
     f->rules = acl_source_of(g->conf);
     f->rules.keeps_text = r->keeps_files;
     f->authn = authn_conf_of(g->conf, r->log);
-    f->users = r->keeps_files ? authn_keep(r->parts.authn, &f->authn) : NULL;
     r->plan = plan_of_reload(r->admin, r->now, g);
     if (r->plan.refusal)
         r->result.fault = config_arena_printf(r->arena, "%s\n", r->plan.refusal);
     else if (acl_read(r->parts.acl_file, &f->rules, &f->acl, &fault) != OK)
         r->result.fault =
             config_arena_printf(r->arena, "%s:%u: %s\n", f->rules.path, (unsigned)fault.line, fault.what);
-    else if (!f->users && authn_read(r->parts.authn, &f->authn, &f->users, &file) != OK)
+    else if ((r->keeps_files ? authn_salvage : authn_read)(r->parts.authn, &f->authn, &f->users, &file) != OK)
         r->result.fault = config_arena_printf(r->arena, "%s\n", file.text);
     else if (io_reload_new(&f->listeners, r->parts.io, g->listeners, g->listeners_n, r->keeps_files, &file) !=
              OK)
@@ -194,6 +194,14 @@ static bool fresh_make(struct reload *r, const struct generation *g, struct fres
     else if (servers_start(r, g, f) != OK)
         r->result.fault = "authentication.http, authorization.http: there are no threads to be had\n";
     return !r->result.fault;
+}
+
+static bool fresh_withdraws(const struct reload *r, const struct fresh *f)
+{
+    struct acl *acl = acl_file_acl(r->parts.acl_file);
+    const bool has_other_acl = !bytes_eq(acl_text(acl), acl_text(f->acl));
+    acl_unref(acl);
+    return has_other_acl || f->users->has_withdrawals;
 }
 
 /* ---- changing ------------------------------------------------------------------------------------- */
@@ -286,7 +294,7 @@ static void result_begin(struct reload *r, struct config_arena **before)
 }
 
 /* Where nothing else differs the files are read again all the same. */
-static bool conf_take(struct reload *r, struct config *conf)
+static bool conf_take(struct reload *r, struct config *conf, enum candidate_files files)
 {
     struct fresh fresh = {0};
     r->has_changed = r->has_authn_server_changed = r->has_authz_server_changed = r->have_sources_changed =
@@ -297,14 +305,14 @@ static bool conf_take(struct reload *r, struct config *conf)
     struct generation *g = is_other ? generation_new(r->boot, r->listener_names, conf, conf) : r->now;
     if (!is_other)
         config_free(conf);
-    if (!is_other && r->keeps_files)
-        return true;
-    if (!fresh_make(r, g, &fresh)) {
+    if ((files == CANDIDATE_UNCHECKED && !edit_only_withdraws(r->admin, r->now, g)) ||
+        !fresh_make(r, g, &fresh)) {
         fresh_drop(&fresh);
         if (is_other)
             generation_free(g);
         return false;
     }
+    r->result.has_withdrawals = r->keeps_files && fresh_withdraws(r, &fresh);
     if (is_other)
         generation_set(r, g);
     fresh_set(r, g->conf, &fresh);
@@ -312,12 +320,12 @@ static bool conf_take(struct reload *r, struct config *conf)
     return true;
 }
 
-static bool reload_try(struct reload *r, bool keeps_files)
+static bool reload_try(struct reload *r, enum candidate_files files)
 {
-    r->keeps_files = keeps_files;
+    r->keeps_files = files != CANDIDATE_ON_DISK;
     r->result.fault = NULL;
-    struct config *conf = conf_read(r);
-    if (conf && conf_take(r, conf))
+    struct config *conf = conf_read(r, files);
+    if (conf && conf_take(r, conf, files))
         return true;
     change_plan_fini(&r->plan);
     r->result.changed_n = r->result.restart_n = 0;
@@ -331,10 +339,12 @@ const struct admin_reload *reload_run(struct reload *r, const struct admin_env *
     result_begin(r, &before);
     r->admin = admin;
     r->stored = stored;
-    r->result.is_good = r->result.follows_cluster = reload_try(r, false);
+    r->result.is_good = r->result.follows_cluster = reload_try(r, CANDIDATE_ON_DISK);
     if (!r->result.is_good) {
         const char *fault = r->result.fault;
-        r->result.follows_cluster = reload_try(r, true);
+        const bool has_edit = reload_try(r, CANDIDATE_UNCHECKED);
+        r->result.follows_cluster = has_edit || reload_try(r, CANDIDATE_IN_FORCE);
+        r->result.has_withdrawals |= has_edit;
         r->result.fault = fault;
         r->result.restart_n = 0;
     }

@@ -4,9 +4,8 @@
 
 /* Reads the configuration again while the node runs. All of it is checked first, with the files that it
  * names: passwords, rules, certificates. Then what is marked CONFIG_F_RELOAD changes and the rest stays as it
- * is (restart_diff.h), as if the file still said so; or no edit of a file comes into force. The cluster's
- * settings and switches may withdraw rights, so they are then applied to the files that are in force. One
- * thread, the admin's. */
+ * is (restart_diff.h), as if the file still said so. If a file is broken, only the cluster's settings and
+ * switches come into force, and what the sound files withdraw (decision 136). One thread, the admin's. */
 
 #include "node/admin/reload.h"
 #include "node/app/change/candidate.h"

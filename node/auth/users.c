@@ -121,12 +121,25 @@ bool users_parse(struct users *out, struct bytes text, struct users_fault *fault
     for (uint32_t i = 0; i < text.n; i++)
         lines += text.p[i] == '\n';
     *out = (struct users){.text = mem_dup(text.p, text.n),
+                          .text_n = text.n,
                           .is_blank = !bytes_has_text(text),
                           .v = mem_zalloc(lines * sizeof *out->v)};
     if (lines_take(out, text.n, fault))
         return true;
     users_fini(out);
     return false;
+}
+
+struct users users_copy(const struct users *u)
+{
+    struct users copy = *u;
+    copy.text = mem_dup(u->text, u->text_n);
+    copy.v = mem_dup(u->v, u->n * sizeof *u->v);
+    for (uint32_t i = 0; i < u->n; i++) {
+        copy.v[i].name.p = (const uint8_t *)copy.text + ((const char *)u->v[i].name.p - u->text);
+        copy.v[i].hash = copy.text + (u->v[i].hash - u->text);
+    }
+    return copy;
 }
 
 void users_fini(struct users *u)

@@ -26,6 +26,7 @@ struct user {
 /* Immutable. */
 struct users {
     char *text; /* what the views look into */
+    uint32_t text_n;
     struct user *v;
     uint32_t n;                     /* by name, in the order of bytes_cmp() */
     struct scram_kinds scram_kinds; /* of the verifiers that are there */
@@ -41,6 +42,7 @@ struct users_fault {
 
 /* Fills out, freed with users_fini(). False: *fault says why; nothing is to be freed. */
 bool users_parse(struct users *out, struct bytes text, struct users_fault *fault);
+struct users users_copy(const struct users *u);
 void users_fini(struct users *u);
 /* NULL: there is none of that name. */
 const struct user *users_find(const struct users *u, struct bytes name);

@@ -122,7 +122,8 @@ void io_listeners_tend(struct io *io);
  * the others only those count that there are, and their addresses stay. ERR_INVALID: certificates cannot be
  * used, logged, *fault says why, nothing has changed. What confs point at outlives every connection of them,
  * see io_settings_used(). Calls of io_reload_*() come from one thread, while the io runs.
- * With keeps_certs, only dynamic listeners load their certificates again. */
+ * With keeps_certs, a listener with a broken file keeps its certificates. It stays closed instead if it is
+ * new, or is to admit other clients. */
 struct io_reload;
 struct file_fault;
 MUST_USE enum err io_reload_new(struct io_reload **out, struct io *io, const struct io_listener_conf *confs,

@@ -21,8 +21,14 @@ struct io_reload {
     struct change changes[];
 };
 
+static bool tls_admits_same(const struct io_tls_conf *a, const struct io_tls_conf *b)
+{
+    return a->verify == b->verify && a->versions == b->versions && a->has_psk_plugins == b->has_psk_plugins &&
+           bytes_eq(bytes_str(a->ca), bytes_str(b->ca)) && bytes_eq(bytes_str(a->crl), bytes_str(b->crl));
+}
+
 static bool change_make(struct change *c, struct io *io, const struct io_listener_conf *conf,
-                        bool keeps_certs, struct file_fault *fault)
+                        struct file_fault *fault)
 {
     struct listener *l = io_listener_find(io, conf->name);
 
@@ -38,10 +44,12 @@ static bool change_make(struct change *c, struct io *io, const struct io_listene
         c->conf->c.file = before->file;
         c->conf->c.addr = before->addr;
         c->conf->c.is_enabled = before->is_enabled;
-        if (keeps_certs)
-            return true;
     }
-    return !l->certs || (c->ctx = certs_try(l->certs, &c->conf->c.tls, fault));
+    if (!l->certs || (c->ctx = certs_try(l->certs, &c->conf->c.tls, fault)))
+        return true;
+    /* The context in use must not admit clients that the configuration no longer does. */
+    c->conf->c.is_stopped |= before->is_stopped || !tls_admits_same(&before->tls, &conf->tls);
+    return false;
 }
 
 enum err io_reload_new(struct io_reload **out, struct io *io, const struct io_listener_conf *confs,
@@ -53,10 +61,12 @@ enum err io_reload_new(struct io_reload **out, struct io *io, const struct io_li
     for (uint32_t i = 0; i < n; i++) {
         if (!confs[i].is_dynamic && !io_listener_find(io, confs[i].name))
             continue;
-        if (!change_make(&r->changes[r->n++], io, &confs[i], keeps_certs, fault)) {
+        if (!change_make(&r->changes[r->n++], io, &confs[i], fault) && !keeps_certs) {
             io_reload_free(r);
             return ERR_INVALID;
         }
+        if (!r->changes[r->n - 1].listener)
+            r->n--;
     }
     *out = r;
     return OK;

@@ -11,7 +11,7 @@ TRANSLATIONS = "node/admin/dashboard/src/i18n/zh-said.json"
 MODULE_TEXTS = "dashboard.json"
 SOURCES = re.compile(r"(node|proto/mqtt|proto/topic|cluster/core)/.*\.(c|h|y|re)$|proto/base/padding\.h$")
 # These files write for a terminal, the log, $SYS, Prometheus or another program. "Why" is translated by the codes of its findings.
-NOT_SHOWN = re.compile(r"node/(import|emqx_api|app|admin/(command|dashboard))/|node/admin/metrics/(?!expiries)|.*/command(_\w+)?\.[ch]$"
+NOT_SHOWN = re.compile(r"node/(import|emqx_api|app(?!/change/plan)|admin/(command|dashboard))/|node/admin/metrics/(?!expiries)|.*/command(_\w+)?\.[ch]$"
                        r"|node/backup/(backup|origin|piece_serve|transfer_apply)\.c$|node/admin/nodes/(cluster_text|enroll_plan)\.c$"
                        r"|node/admin/(ctl_server|everywhere|accounts/first_user|http_health|http_metrics|module_check|kit/openapi|http/http_static)\.c$"
                        r"|node/(users/device_command|admin/secrets/export_secrets|rules/admin/metrics_rules|why/why_(judge|findings|rules))\.c$"
@@ -19,7 +19,8 @@ NOT_SHOWN = re.compile(r"node/(import|emqx_api|app|admin/(command|dashboard))/|n
 # The strings in these calls, in these macros and in tables of these types are help texts, or are not for people.
 CALLS = re.compile(r"\b(LOG|log_line|CHECK|_Static_assert|json_pack|f?printf|fputs|str(case)?str|strn?cmp"
                    r"|exposition_\w+|API_\w+|\w*KEYS?|\w+_FIELDS|call_fail)$")
-TABLES = re.compile(r"struct (admin_module|alarm_help|api_field|api_route|api_shape|command|ctl_listing|metric|schema_key|rule_function)\b[^(=]*="
+TABLES = re.compile(r"struct (admin_module|alarm_help|api_field|api_route|api_shape|command|ctl_listing|metric|schema_key|rule_function"
+                    r"|setting_section)\b[^(=]*="
                     r"|#define \w*(FIELDS|CALLS|COLUMNS)\b")
 NOT_PROSE = re.compile(r'covey [a-z]+( key)?$|[A-Z]{3,} [^ ]*(,| =|\(|/mqtt)|[A-Z][\w-]+: \w+/|\{\\"|def |GET, |deny all|(Client|Server) Key$')
 STRING = r'"(?:\\.|[^"\\\n])*"'

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api_call.h"
+#include "node/admin/kit/text.h"
 #include "node/admin/reload.h"
 #include "node/admin/routes.h"
 
@@ -36,7 +37,10 @@ static void reload(struct api_call *c)
 {
     const struct admin_reload *r = admin_reload(c->env);
     if (!r->is_good) {
-        api_reply(c, 400, api_error("UPDATE_FAILED", r->fault)); /* api_fail() would cut a long list */
+        struct text why = {0}; /* api_fail() would cut a long list */
+        text_printf(&why, "%s%s%c", r->has_withdrawals ? RELOAD_PARTLY "\n" : "", r->fault, 0);
+        api_reply(c, 400, api_error("UPDATE_FAILED", why.p));
+        text_fini(&why);
         return;
     }
     json_t *o = json_object();

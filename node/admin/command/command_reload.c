@@ -46,7 +46,8 @@ static void reloaded_put(struct call *c, const struct api_call *result)
 
 static void reload(struct call *c)
 {
-    static const struct api_wording wordings[] = {{"", "{}Nothing has changed."}, {0}};
+    static const struct api_wording wordings[] = {
+        {RELOAD_PARTLY "\n", "{}" RELOAD_PARTLY}, {"", "{}Nothing has changed."}, {0}};
     if (call_has(c, "--all-nodes"))
         text_printf(&c->out, "%s:\n", node_conf(c->env->conf.node)->name);
     API_REQUEST(c, API_POST, "/configs/reload", .put = reloaded_put, .wordings = wordings);

@@ -94,7 +94,8 @@ static const struct alarm_help file_alarms[] = {
             "Configuration and certificates",
             "authorization_file",
             LEVEL_WARNING,
-            "The ACL file is unreadable or has an error. The previous ACL stays in force.",
+            "The ACL file is empty, unreadable or has an error. The previous ACL stays in force until a "
+            "restart.",
             "Correct the line that the alarm names, and run `covey ctl acl reload`.",
         },
     [ALARM_CERTIFICATES] =
@@ -161,6 +162,9 @@ static void acl_look(struct admin_env *env, uint64_t wall_ms)
         alarm_on(&env->alarms, wall_ms, &file_alarms[ALARM_AUTHORIZATION_FILE], NULL,
                  "The ACL file cannot be used, the ACL read before stays in force: line %u: %s",
                  (unsigned)fault.line, fault.what);
+    else if (env->conf.acl_file && acl_file_is_empty(env->conf.acl_file))
+        alarm_on(&env->alarms, wall_ms, &file_alarms[ALARM_AUTHORIZATION_FILE], NULL,
+                 "The ACL file is empty: restore it, or write a line with # into it, and reload");
 }
 
 static void files_tick(struct admin_env *env, uint64_t wall_ms)

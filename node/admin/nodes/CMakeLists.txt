@@ -18,4 +18,4 @@ covey_module(NAME node_admin_nodes SOURCES
   single_points.c
   stop_permit.c
   zones.c
-  DEPS node_backup)
+  DEPS node_bridge node_backup)

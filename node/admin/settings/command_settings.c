@@ -192,7 +192,7 @@ const struct command commands_settings[] = {
                   .is_local = true)},
     {"config", "undo", "<key> [--dry-run] [--yes]", "Undo the last change of a cluster setting", 1, 2,
      COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, .run = config_undo,
-     .does = "undo/Undid the last change of {0}"},
+     .does = "undo/Undid the last change of {0}", .warning = SETTING_WARNING},
     {"config", "diff", "", "Show the keys and files in which the nodes differ; status 1 if there are any", 0,
      0, COMMAND_LOOKS, .run = config_diff_show},
     {0},

@@ -44,6 +44,12 @@ void setting_import_judge(struct setting_import *i, const struct admin_env *env)
     }
     settings_sort_out(whole, imported_try, env, i->taken, refused);
     json_object_update(i->left_out, refused);
+    json_object_foreach (i->left_out, key, state)
+        if (env->conf.key_controls_access(key) && !setting_is_set(setting_state(env->stored_settings, key)))
+            plan_warn(&i->plan,
+                      "%s controls access and is NOT in force: clients that it kept out may get in until you "
+                      "set it",
+                      key);
     json_decref(refused);
     json_decref(whole);
     json_decref(values);
@@ -63,6 +69,7 @@ void setting_import_report(const struct setting_import *i, struct text *out)
         text_shown(out, bytes_str(json_string_value(why)));
         text_add(out, "\n");
     }
+    cautions_put(out, i->plan.warnings);
 }
 
 void setting_import_apply(const struct setting_import *i, struct admin_env *env, struct text *cautions)
@@ -76,12 +83,6 @@ void setting_import_apply(const struct setting_import *i, struct admin_env *env,
     json_object_foreach (i->taken, key, each)
         if (setting_unbound_find(env, key, &listener))
             plan_warn(&plan, "%s: %s", key, listener.bind_fault);
-    json_object_foreach (i->left_out, key, each)
-        if (env->conf.key_controls_access(key) && !setting_is_set(setting_state(env->stored_settings, key)))
-            plan_warn(&plan,
-                      "%s controls access and is NOT in force: clients that it kept out may get in until you "
-                      "set it",
-                      key);
     cautions_put(cautions, plan.warnings);
     change_plan_fini(&plan);
 }
@@ -89,6 +90,7 @@ void setting_import_apply(const struct setting_import *i, struct admin_env *env,
 void setting_import_fini(struct setting_import *i)
 {
     json_decref(i->states);
+    change_plan_fini(&i->plan);
     json_decref(i->taken);
     json_decref(i->left_out);
 }

@@ -5,14 +5,6 @@
 #include "node/admin/settings/setting_file.h"
 #include "node/admin/settings/setting_table.h"
 
-const struct admin_setting *admin_setting_find(const struct admin_env *env, const char *key)
-{
-    for (size_t i = 0; i < env->conf.settings_n; i++)
-        if (strcmp(env->conf.settings[i].key, key) == 0)
-            return &env->conf.settings[i];
-    return NULL;
-}
-
 const char *setting_shown(const json_t *state)
 {
     return json_str(state, "value") ? json_str(state, "value") : "(hidden)";

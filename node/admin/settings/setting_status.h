@@ -12,8 +12,6 @@
 
 extern const struct alarm_help setting_alarms[];
 
-/* Returns a key of the configuration in force, or NULL. */
-const struct admin_setting *admin_setting_find(const struct admin_env *env, const char *key);
 /* Writes the key of a listener's section, "listeners.tcp.lab" for the id "tcp:lab", and returns it. */
 const char *setting_listener_key(char out[SETTING_KEY_MAX + 1], const char *id);
 /* Returns the stored value of a key that is set, as it may be shown. */

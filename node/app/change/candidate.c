@@ -2,6 +2,7 @@
 #include "node/app/change/candidate.h"
 
 #include "node/app/config/settled_file.h"
+#include "node/app/tenants_loss.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -91,14 +92,19 @@ struct candidate candidate_build(const struct candidate_request *request)
     return c;
 }
 
+static bool is_reloadable(const struct config *now, const struct candidate *c)
+{
+    return !c->fault && !tenants_loss_check(now, c->conf, TENANTS_RELOAD);
+}
+
 struct candidate candidate_of_change(struct candidate_request request)
 {
     struct candidate c = candidate_build(&request);
-    if (!c.fault)
+    if (is_reloadable(request.now, &c))
         return c;
     struct candidate unchanged = candidate_build(
         &(struct candidate_request){.boot = request.boot, .now = request.now, .env = request.env});
-    if (unchanged.fault) {
+    if (!is_reloadable(request.now, &unchanged)) {
         candidate_fini(&c);
         request.files = CANDIDATE_IN_FORCE;
         c = candidate_build(&request);

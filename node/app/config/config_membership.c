@@ -35,8 +35,18 @@ static bool value_apply(struct config_build *b, const char *key, const json_t *v
     return true;
 }
 
+static void running_values_keep(struct config_build *b, enum config_origin origin)
+{
+    const struct config *running = b->source->running;
+    for (const struct config_item *old = running->items; old < running->items + running->items_n; old++) {
+        const struct config_item *item = old->origin == origin ? config_build_item(b, old->path) : NULL;
+        if (item && item->origin == CONFIG_FROM_DEFAULT)
+            config_build_set(b, origin, old->where, old->path, old->given);
+    }
+}
+
 /* Applies each member of the JSON object in this file of the data directory, if there is such a file. */
-static void values_apply(struct config_build *b, const char *name,
+static void values_apply(struct config_build *b, const char *name, enum config_origin origin,
                          bool (*apply)(struct config_build *b, const char *key, const json_t *value),
                          const char *fault)
 {
@@ -50,13 +60,15 @@ static void values_apply(struct config_build *b, const char *name,
     json_object_foreach (values, key, value)
         is_good &= apply(b, key, value);
     json_decref(values);
-    if (!is_good)
+    if (!is_good && b->source->running && b->source->files == CONFIG_FILES_IGNORED)
+        running_values_keep(b, origin);
+    else if (!is_good)
         config_report_add(b->report, CONFIG_ERROR, path, "", "%s", fault);
 }
 
 void config_membership_apply(struct config_build *b)
 {
-    values_apply(b, MEMBERSHIP_FILE, value_apply,
+    values_apply(b, MEMBERSHIP_FILE, CONFIG_FROM_MEMBERSHIP, value_apply,
                  "is damaged or cannot be read: it has this node's name and cluster keys");
 }
 
@@ -89,7 +101,7 @@ static bool copied_apply(struct config_build *b, const char *key, const json_t *
 
 void config_access_copy_apply(struct config_build *b)
 {
-    values_apply(b, ACCESS_COPY_INDEX, copied_apply,
+    values_apply(b, ACCESS_COPY_INDEX, CONFIG_FROM_COPY, copied_apply,
                  "is damaged or cannot be read: it has this node's access control");
 }
 

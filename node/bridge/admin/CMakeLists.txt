@@ -7,4 +7,4 @@ covey_module(NAME node_bridge_admin SOURCES
   module.c
   setting_former.c
   settings.c
-  DEPS node_rules_admin node_admin_settings)
+  DEPS node_bridge node_rules_admin node_admin_settings)

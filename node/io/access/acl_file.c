@@ -5,6 +5,7 @@
 #include "node/file/filetext.h"
 #include "node/mail/latch.h"
 #include "node/rights/acl_padding.h"
+#include "node/rights/acl_within.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -13,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 struct acl_file {
     struct log_sink *log;
@@ -243,16 +245,18 @@ enum err acl_read(struct acl_file *f, const struct acl_source *source, struct ac
                   struct acl_fault *fault)
 {
     pthread_mutex_lock(&f->lock);
-    if (is_text_kept(f, source)) {
-        *out = acl_parse_joined(bytes_of(f->made, source->has_made ? f->made_n : 0), acl_text(f->acl),
-                                source->no_match, fault);
-        pthread_mutex_unlock(&f->lock);
-        return *out ? OK : ERR_INVALID;
-    }
     enum err e = file_reparse(f, source, out, fault);
     if (strcmp(source->path, f->path) == 0) {
         f->is_stale = e != OK;
         f->fault = *fault;
+    }
+    if (is_text_kept(f, source)) {
+        struct acl *kept = acl_parse_joined(bytes_of(f->made, source->has_made ? f->made_n : 0),
+                                            acl_text(f->acl), source->no_match, fault);
+        const bool is_taken = kept && *out && acl_is_within(*out, kept);
+        acl_unref(is_taken ? kept : *out);
+        *out = is_taken ? *out : kept;
+        e = *out ? OK : ERR_INVALID;
     }
     pthread_mutex_unlock(&f->lock);
     return e;
@@ -328,6 +332,16 @@ bool acl_file_is_stale(struct acl_file *f, struct acl_fault *fault)
     *fault = f->fault;
     pthread_mutex_unlock(&f->lock);
     return is_stale;
+}
+
+bool acl_file_is_empty(struct acl_file *f)
+{
+    struct stat st;
+    pthread_mutex_lock(&f->lock);
+    const bool is_empty =
+        *f->path && (is_blank(acl_text(f->acl)) || (stat(f->path, &st) == 0 && !st.st_size));
+    pthread_mutex_unlock(&f->lock);
+    return is_empty;
 }
 
 void acl_file_forget(struct acl_file *f)

@@ -17,7 +17,7 @@ struct acl_source {
     enum acl_effect no_match;
     bool has_made;   /* rules that are made while the node runs count */
     bool denies_all; /* without a path and made rules, no_match still counts */
-    bool keeps_text; /* a file that is in force is not read again */
+    bool keeps_text; /* the text in force stays, unless the file is sound and only withdraws rights */
 };
 
 struct acl_file_conf {
@@ -60,6 +60,8 @@ void acl_made_incomplete_set(struct acl_file *f, bool is_incomplete);
 bool acl_has_made(struct acl_file *f);
 /* Did the last reload fail? Then *fault says why. Any thread. */
 bool acl_file_is_stale(struct acl_file *f, struct acl_fault *fault);
+/* Whether the file lacks even a comment, in force or on disk. A full disk leaves such a file. */
+bool acl_file_is_empty(struct acl_file *f);
 /* The shards forget the verdicts that they remember. */
 void acl_file_forget(struct acl_file *f);
 

@@ -66,7 +66,45 @@ static void scram_kinds_join(struct authn_users *files, uint32_t files_n)
         files[i].users.scram_kinds = all;
 }
 
-static enum err all_users_read(struct authn_files *f, const struct authn_conf *conf, struct file_fault *told)
+/* New users wait for a whole reload, because the file that is to restrict them may be the broken one. Returns
+ * true if a user of `before` is gone, or has another hash. */
+static bool new_users_drop(struct authn_users *u, const struct authn_users *before,
+                           const struct authn_files *old)
+{
+    uint32_t n = 0, unchanged = 0;
+    for (const struct user *user = u->users.v; user < u->users.v + u->users.n; user++) {
+        const struct authn_users *file = authn_files_users(old, u->listener ? u->listener : "", user->name);
+        const struct user *same = users_find(&before->users, user->name);
+        unchanged += same && strcmp(same->hash, user->hash) == 0;
+        if (same || (file && users_find(&file->users, user->name)))
+            u->users.v[n++] = *user;
+    }
+    u->users.n = n;
+    return unchanged < before->users.n;
+}
+
+/* `read` is the result of users_read(). A listener whose own file was never usable gets no users. */
+static enum err users_salvage(struct authn_files *f, struct authn_users *u, const struct authn_files *old,
+                              enum err read)
+{
+    const struct authn_users *before = NULL;
+    for (uint32_t i = 0; !before && i < old->users_n; i++)
+        before = strcmp(old->users[i].path, u->path) == 0 ? &old->users[i] : NULL;
+    if (read == OK && !(before && before->users.n && u->users.is_blank)) {
+        f->has_withdrawals |= before && new_users_drop(u, before, old);
+        return OK;
+    }
+    f->has_broken_file = true;
+    users_fini(&u->users);
+    if (before)
+        u->users = users_copy(&before->users);
+    else if (!u->listener || !users_parse(&u->users, bytes_str(""), &(struct users_fault){0}))
+        return read;
+    return dummy_make(u);
+}
+
+static enum err all_users_read(struct authn_files *f, const struct authn_files *old,
+                               const struct authn_conf *conf, struct file_fault *told)
 {
     uint32_t node_n = (uint32_t)conf->password_files_n, n = node_n + (uint32_t)conf->own_files_n / 2;
     f->users = mem_zalloc((n + 1) * sizeof *f->users);
@@ -76,6 +114,8 @@ static enum err all_users_read(struct authn_files *f, const struct authn_conf *c
         u->path = mem_text(at < node_n ? conf->password_files[at] : conf->own_files[own + 1]);
         u->listener = at < node_n ? NULL : mem_text(conf->own_files[own]);
         enum err e = users_read(u, conf->log, told);
+        if (old)
+            e = users_salvage(f, u, old, e);
         if (e != OK)
             return e;
     }
@@ -127,7 +167,14 @@ static struct jwt_keys *jwt_secret_make(struct bytes text, const char **why)
     return jwt_keys_of_secret(text, why);
 }
 
-static enum err jwt_file_read(struct authn_files *f, const struct authn_conf *conf, const char *path,
+static void key_text_keep(struct authn_files *f, const void *text, size_t n)
+{
+    f->key_text = mem_dup(text, n);
+    f->key_text_n = n;
+}
+
+static enum err jwt_file_read(struct authn_files *f, const struct authn_files *old,
+                              const struct authn_conf *conf, const char *path,
                               struct jwt_keys *(*make)(struct bytes text, const char **why),
                               struct file_fault *told)
 {
@@ -151,6 +198,15 @@ static enum err jwt_file_read(struct authn_files *f, const struct authn_conf *co
             jwt_keys_skipped(f->jwt_keys));
         file_fault_set(told, path, 0, jwt_keys_skipped(f->jwt_keys));
     }
+    const struct bytes kept = old ? bytes_of(old->key_text, old->key_text_n) : bytes_of(NULL, 0);
+    if (f->jwt_keys) {
+        f->has_withdrawals |= !bytes_eq(kept, bytes_of(t.p, t.n));
+        key_text_keep(f, t.p, t.n);
+    } else if (kept.n) {
+        f->has_broken_file = true;
+        f->jwt_keys = make(kept, &why);
+        key_text_keep(f, kept.p, kept.n);
+    }
     filetext_fini(&t);
     return f->jwt_keys ? OK : ERR_INVALID;
 }
@@ -163,7 +219,8 @@ struct jwt_keys *authn_jwt_keys_of_text(const struct authn_jwt_conf *conf, const
     return conf->public_key && *conf->public_key ? jwt_keys_of_pem(bytes_str(conf->public_key), why) : NULL;
 }
 
-static enum err jwt_read(struct authn_files *f, const struct authn_conf *conf, struct file_fault *told)
+static enum err jwt_read(struct authn_files *f, const struct authn_files *old, const struct authn_conf *conf,
+                         struct file_fault *told)
 {
     const char *why;
     if ((f->jwt_keys = authn_jwt_keys_of_text(&conf->jwt, &why)))
@@ -172,10 +229,10 @@ static enum err jwt_read(struct authn_files *f, const struct authn_conf *conf, s
         file_fault_set(told, "authentication.jwt", 0, why);
         return ERR_INVALID;
     }
-    enum err e = jwt_file_read(f, conf, conf->jwt.secret_file, jwt_secret_make, told);
+    enum err e = jwt_file_read(f, old, conf, conf->jwt.secret_file, jwt_secret_make, told);
     if (e == OK)
-        e = jwt_file_read(f, conf, conf->jwt.public_key_file, jwt_keys_of_pem, told);
-    return e == OK ? jwt_file_read(f, conf, conf->jwt.jwks_file, jwt_keys_of_jwks, told) : e;
+        e = jwt_file_read(f, old, conf, conf->jwt.public_key_file, jwt_keys_of_pem, told);
+    return e == OK ? jwt_file_read(f, old, conf, conf->jwt.jwks_file, jwt_keys_of_jwks, told) : e;
 }
 
 static struct authn_files *authn_files_new(const struct authn_conf *conf)
@@ -203,12 +260,13 @@ struct authn_files *authn_files_share(struct authn_files *old, const struct auth
     return f;
 }
 
-enum err authn_files_read(struct authn_files **out, const struct authn_conf *conf, struct file_fault *fault)
+enum err authn_files_salvage(struct authn_files **out, const struct authn_files *old,
+                             const struct authn_conf *conf, struct file_fault *fault)
 {
     struct authn_files *f = authn_files_new(conf);
-    enum err e = all_users_read(f, conf, fault);
+    enum err e = all_users_read(f, old, conf, fault);
     if (e == OK)
-        e = jwt_read(f, conf, fault);
+        e = jwt_read(f, old, conf, fault);
     if (e != OK) {
         authn_files_free(f);
         return e;
@@ -218,6 +276,11 @@ enum err authn_files_read(struct authn_files **out, const struct authn_conf *con
             f->users[i].users.n);
     *out = f;
     return OK;
+}
+
+enum err authn_files_read(struct authn_files **out, const struct authn_conf *conf, struct file_fault *fault)
+{
+    return authn_files_salvage(out, NULL, conf, fault);
 }
 
 bool authn_files_judge(const struct authn_conf *conf, struct file_fault *fault)
@@ -241,6 +304,9 @@ static void base_release(struct authn_files *f)
         free(f->users[i].listener);
     }
     free(f->users);
+    if (f->key_text)
+        sodium_memzero(f->key_text, f->key_text_n);
+    free(f->key_text);
     jwt_keys_free(f->jwt_keys);
     authn_jwt_conf_fini(&f->jwt);
     free(f);

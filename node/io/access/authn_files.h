@@ -25,13 +25,23 @@ struct authn_files {
     uint32_t users_n;
     struct authn_users *users;
     struct jwt_keys *jwt_keys; /* NULL: none */
-    bool has_jwks_url;         /* the keys are those of jwks.h instead */
+    char *key_text;            /* the content of the file with those keys, or NULL */
+    size_t key_text_n;
+    bool has_broken_file, has_withdrawals; /* the findings of authn_files_salvage() */
+    bool has_jwks_url;                     /* the keys are those of jwks.h instead */
     struct authn_jwt_conf jwt; /* how tokens are looked at; its own strings, without the files' names */
 };
 
 /* ERR_INVALID: logged, and *fault says why (NULL: nobody asks). */
 MUST_USE enum err authn_files_read(struct authn_files **out, const struct authn_conf *conf,
                                    struct file_fault *fault);
+/* For a reload that has failed. A broken file stays as `old` has it, and a sound one adds no user. Without
+ * `old`, this is authn_files_read(). */
+MUST_USE enum err authn_files_salvage(struct authn_files **out, const struct authn_files *old,
+                                      const struct authn_conf *conf, struct file_fault *fault);
+/* Calls authn_files_salvage() with the files in force, in place of authn_read(). */
+MUST_USE enum err authn_salvage(struct authn *a, const struct authn_conf *conf, struct authn_files **out,
+                                struct file_fault *fault);
 /* Shares what `old` has read of the same files, under the token settings of conf. NULL: its key is bad. */
 struct authn_files *authn_files_share(struct authn_files *old, const struct authn_conf *conf);
 /* Could they be read? Answers false with the reason in *fault; logs nothing. After true it may have a

@@ -71,6 +71,16 @@ enum err authn_read(struct authn *a, const struct authn_conf *conf, struct authn
     return e;
 }
 
+enum err authn_salvage(struct authn *a, const struct authn_conf *conf, struct authn_files **out,
+                       struct file_fault *fault)
+{
+    const enum err e = authn_files_salvage(out, a->files, conf, fault);
+    pthread_mutex_lock(&a->lock);
+    a->is_stale = e != OK || (*out)->has_broken_file;
+    pthread_mutex_unlock(&a->lock);
+    return e;
+}
+
 static bool names_are_equal(const char *const *a, const char *const *b, size_t n)
 {
     while (n && strcmp(a[n - 1], b[n - 1]) == 0)

@@ -5,4 +5,4 @@ covey_module(NAME node_plugins_admin SOURCES
   module.c
   plugin_row.c
   watch_plugins.c
-  DEPS node_rules_admin node_plugins_supervisor)
+  DEPS node_bridge node_rules_admin node_plugins_supervisor)

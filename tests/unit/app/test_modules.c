@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A real node with one more module, which this file defines whole: a route, a command with its columns, an
- * alarm and a metric. It is the example of docs/internals/modules.md. */
+ * alarm, a metric, and a section of settings with a rule and a cost. It is the example of
+ * docs/internals/modules.md. */
 #include "node/admin/module_check.h"
 #include "node/app/modules.h"
 
@@ -11,6 +12,7 @@
 #include "node/admin/metrics/exposition.h"
 #include "node/app/cli/cli.h"
 #include "node/app/node.h"
+#include "node/schema/section.h"
 #include "proto/base/mem.h"
 #include "tests/unit/app/cli_fixture.h"
 
@@ -112,7 +114,65 @@ static void doorbell_metrics_put(struct text *out, struct admin_env *env)
     exposition_gauge(out, "covey_doorbell_rings", doorbell_of(env)->rings, "How often the bell has rung.");
 }
 
+static struct schema door_schema(void)
+{
+    static const struct schema_key keys[] = {
+        SCHEMA_KEY("floor", INT, "where the door is", .flags = SCHEMA_REQUIRED),
+        SCHEMA_KEY("muted", SWITCH, "whether its bell is silent", .def = "false"),
+        {0},
+    };
+    return (struct schema){.shared = keys};
+}
+
+static int64_t door_value(const json_t *door, const char *key)
+{
+    const struct schema schema = door_schema();
+    json_t *values = schema_resolve(&schema, door);
+    const int64_t value = json_int(values, key, json_bool(values, key, false));
+    json_decref(values);
+    return value;
+}
+
+static void door_change_check(const struct admin_env *env, const struct member_change *change,
+                              struct change_plan *plan)
+{
+    (void)env;
+    if (change->before && change->after &&
+        door_value(change->before, "floor") != door_value(change->after, "floor"))
+        plan_refuse(plan, "%s: a door cannot move", change->key);
+}
+
+static const struct section_cost door_costs[] = {{.name = "rings_unheard"}, {0}};
+
+static void door_cost_count(const struct admin_env *env, const struct section_change *change, json_t *counts)
+{
+    const char *name;
+    json_t *door;
+    json_object_foreach (change->after, name, door)
+        if (door_value(door, "muted") && !door_value(json_object_get(change->before, name), "muted"))
+            change_cost_add(counts, door_costs[0].name, bytes_str(name), doorbell_of(env)->rings);
+}
+
+static json_t *door_cost_text(size_t kind, const char *name, long long n)
+{
+    (void)kind;
+    return json_sprintf("rings that nobody hears at %s: %lld", name, n);
+}
+
+static const struct setting_section doors_section = {
+    .key = "doors",
+    .meaning = "doors by their names; empty: none",
+    .when = "Name a door here to mute its bell.",
+    .example = "{front: {floor: 1}}",
+    .schema = door_schema,
+    .check_change = door_change_check,
+    .count_cost = door_cost_count,
+    .costs = door_costs,
+    .cost_text = door_cost_text,
+};
+
 const struct admin_module doorbell_module = {
+    .sections = {&doors_section},
     .routes = {doorbell_routes},
     .commands = {doorbell_commands},
     .help_groups = {[HELP_ACCESS] = "doorbell"},
@@ -165,17 +225,44 @@ static const char *output_of(const struct place *p, const char *args)
     return text;
 }
 
+static void config_write(const struct place *p, const struct sockaddr_in *a, const char *back_door)
+{
+    snprintf(
+        text, sizeof text,
+        "node: {workers: 1}\nlisteners: {tcp: {default: {enable: false}}, ws: {default: {enable: false}}}\n"
+        "dashboard: {listeners: {http: {bind: '%s:%u'}}}\ndoors: {back: %s}\n",
+        inet_ntoa(a->sin_addr), ntohs(a->sin_port), back_door);
+    file_write(p, "covey.yaml", text);
+}
+
+static void each_way_meets_the_rule_and_the_cost(const struct place *p, const struct sockaddr_in *a)
+{
+    char export[160], import[160];
+    snprintf(export, sizeof export, "ctl export %s/export", p->dir);
+    snprintf(import, sizeof import, "ctl import %s/export", p->dir);
+    assert_non_null(strstr(covey(p, "ctl config set doors.front {}").out, "doors.front.floor: is missing"));
+    assert_non_null(strstr(output_of(p, "ctl config set doors.front {\"floor\":1,\"muted\":true} --dry-run"),
+                           "Cost: rings that nobody hears at front: 1\n"));
+    output_of(p, "ctl config set doors.front {\"floor\":1,\"muted\":true}");
+    covey_says(p, "ctl config set doors.front {\"floor\":2}", 1, "doors.front: a door cannot move\n", "");
+    output_of(p, export);
+    output_of(p, "ctl config unset doors.front");
+    assert_string_equal(covey(p, import).err, "Caution: rings that nobody hears at front: 1\n");
+    output_of(p, "ctl config unset doors.front");
+    output_of(p, "ctl config set doors.front {\"floor\":2}");
+    assert_non_null(strstr(output_of(p, import), "which cannot work: doors.front: a door cannot move\n"));
+    config_write(p, a, "{floor: 2, muted: true}");
+    assert_string_equal(
+        covey(p, "ctl reload").err,
+        "Caution: doors.back: a door cannot move\nCaution: rings that nobody hears at back: 1\n");
+}
+
 static void a_node_has_the_rows_of_a_new_module(void **state)
 {
     struct place *p = *state;
     const struct sockaddr_in a = address_take();
     char variable[128];
-    snprintf(
-        text, sizeof text,
-        "node: {workers: 1}\nlisteners: {tcp: {default: {enable: false}}, ws: {default: {enable: false}}}\n"
-        "dashboard: {listeners: {http: {bind: '%s:%u'}}}\n",
-        inet_ntoa(a.sin_addr), ntohs(a.sin_port));
-    file_write(p, "covey.yaml", text);
+    config_write(p, &a, "{floor: 1}");
     snprintf(variable, sizeof variable, "COVEY_CONFIG=%s/covey.yaml", p->dir);
     p->more = variable;
     const pid_t node = spawn(p, "foreground");
@@ -195,6 +282,8 @@ static void a_node_has_the_rows_of_a_new_module(void **state)
     assert_non_null(strstr(text, "\ncovey_doorbell_rings 1\n"));
     covey_says(p, "ctl health", 1,
                "covey@127.0.0.1: visitor/front: Somebody waits\n    What to do: Open the door.\n", "");
+    assert_non_null(strstr(http_get(&a, "/api-docs"), "\"rings_unheard\""));
+    each_way_meets_the_rule_and_the_cost(p, &a);
     assert_int_equal(kill(node, SIGTERM), 0);
     assert_int_equal(finish(p, node).status, 0); /* a sanitizer would report a state that is not freed */
 }
@@ -203,6 +292,7 @@ static void the_manuals_have_them_too(void **state)
 {
     const struct place *p = *state;
     assert_non_null(strstr(output_of(p, "man covey-ctl"), "\\fBdoorbell ring\\fR\nRing the bell\n"));
+    assert_non_null(strstr(output_of(p, "config explain doors.front.floor"), "Where the door is."));
     assert_non_null(strstr(output_of(p, "man covey-alarms"), ".SH Doors\n.TP\n\\fBvisitor/DOOR\\fR\n"));
 }
 

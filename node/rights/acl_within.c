@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/rights/acl_within.h"
+
+#include "proto/topic/topic.h"
+
+enum { WITHIN_COMPARISONS_MAX = 20000000 };
+
+static bool entry_covers_clients(const struct acl_rule *wide, const struct acl_rule *r)
+{
+    return (!wide->listener.n || bytes_eq(wide->listener, r->listener)) &&
+           (wide->who == ACL_ALL ||
+            (wide->who < ACL_ADDRESS && wide->who == r->who && bytes_eq(wide->name, r->name)));
+}
+
+static bool entry_covers_topics(const struct acl_rule *wide, const struct acl_rule *r)
+{
+    if (!wide->has_filter)
+        return true;
+    return r->has_filter && !wide->is_eq && !r->is_eq && !wide->has_path && !r->has_path &&
+           topic_filter_covers(wide->filter, r->filter);
+}
+
+static bool entry_covers(const struct acl_rule *wide, const struct acl_rule *r)
+{
+    const bool has_conditions =
+        wide->qos_left_out || wide->retain_left_out || wide->is_receive_only || wide->is_subscribe_only;
+    return bytes_eq(wide->text, r->text) ||
+           (wide->effect == ACL_ALLOW && !has_conditions && !(r->actions & ~wide->actions) &&
+            entry_covers_clients(wide, r) && entry_covers_topics(wide, r));
+}
+
+static uint32_t denial_find(const struct acl *a, uint32_t from)
+{
+    while (from < acl_rules(a) && acl_rule(a, from)->effect != ACL_DENY)
+        from++;
+    return from;
+}
+
+bool acl_is_within(const struct acl *next, const struct acl *old)
+{
+    uint32_t due = denial_find(old, 0); /* the first denial that `next` has not repeated yet */
+    uint32_t at = 0, comparisons = 0;
+    for (uint32_t i = 0; i < acl_rules(next); i++) {
+        const struct acl_rule *r = acl_rule(next, i);
+        if (r->effect == ACL_DENY) {
+            if (due < acl_rules(old) && bytes_eq(acl_rule(old, due)->text, r->text))
+                due = denial_find(old, due + 1);
+            continue;
+        }
+        /* Most entries keep their order, so the search goes on from the last match. */
+        uint32_t tried = 0;
+        for (; tried < due && !entry_covers(acl_rule(old, at), r); tried++)
+            at = (at + 1) % due;
+        comparisons += tried;
+        if (tried == due || comparisons > WITHIN_COMPARISONS_MAX)
+            return false;
+    }
+    return due == acl_rules(old);
+}
