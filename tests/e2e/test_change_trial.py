@@ -56,6 +56,8 @@ class Trials(CostCase):
         self.login(node, "anna", "anna@acme").publish("plant/1", b"on", qos=1, retain=True)
         self.connected(node, "backend", connect={"username": "plain", "password": PASSWORD.encode()}, ws=True, timeout=WAIT).subscribe("plant/+/x")
         until(lambda: "$bridge/up" in node.ask("subscriptions", "list"), WAIT, node.log)
+        tokens = self.dry_run(node.api, "PUT", "authentication.jwt", {"secret": "a secret that is long enough for this"}).data
+        self.assertEqual((tokens["cost"], tokens.get("unknown")), ([], None))
         tenants = '{tenant: "${username_domain}"}'
         self.assertEqual(found(self.dry_run(node.api, "PUT", "mqtt.client_attrs", tenants)), {
             "clients_disconnected tcp:default": ["anna", "here"], "clients_refused tcp:default": ["away", "here"],

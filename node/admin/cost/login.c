@@ -145,6 +145,8 @@ static bool step_admits(const struct attempt *a, enum vet_step step)
         return true;
     if (step == VET_PASSWORD_FILE || step == VET_DATABASE)
         return c->who.username.p && password_user_find(a, step);
+    if (step == VET_JWT && c->credential.kind > CREDENTIAL_OTHER) /* its password is no token */
+        return false;
     a->out->is_unsure |= (a->trial->conf->changed_methods | ~steps_of(a->old)) >> step & 1 &&
                          (c->who.username.p || c->has_login);
     if (!has_admitted(a, step))

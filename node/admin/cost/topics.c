@@ -83,6 +83,36 @@ static bool is_same_client(const struct trial_rights *a, const struct trial_righ
            bytes_eq(a->who.cert_name, b->who.cert_name) && bytes_eq(a->who.attrs, b->who.attrs);
 }
 
+static struct bytes entry_filter(const struct acl_rule *entry)
+{
+    return entry->has_filter ? entry->filter : bytes_str("#");
+}
+
+/* Returns the entry's filter with the client's values. n is 0 if it lacks one. */
+static struct bytes entry_fill(const struct acl_rule *entry, const struct acl_client *who,
+                               uint8_t room[FILLED_BYTES_MAX])
+{
+    const struct client_values v = {.client_id = client_id_own(who->client_id, who->has_tenant),
+                                    .username = who->username,
+                                    .cert_name = who->cert_name,
+                                    .attrs = who->attrs};
+    if (!entry->has_placeholder || entry->is_eq)
+        return entry_filter(entry);
+    return placeholders_fill(entry->filter, PLACEHOLDERS_OF_ACL, &v, room, FILLED_BYTES_MAX);
+}
+
+/* Returns true if the two entries, one of each side, say the same about the client. */
+static bool entries_agree(const struct topic_trial *p, uint32_t before, uint32_t after, bool is_same)
+{
+    const struct acl_rule *a = p->entries[BEFORE][before], *b = p->entries[AFTER][after];
+    uint8_t rooms[SIDES][FILLED_BYTES_MAX];
+    if (!bytes_eq(a->text, b->text) || p->sides[BEFORE].is_superuser != p->sides[AFTER].is_superuser)
+        return false;
+    return is_same ||
+           (!mount_is_sys(a->filter) && bytes_eq(entry_fill(a, &p->sides[BEFORE].who, rooms[BEFORE]),
+                                                 entry_fill(b, &p->sides[AFTER].who, rooms[AFTER])));
+}
+
 /* The topics of tenants are tried like an entry, for a client that becomes a back end or stops being one. */
 static void tenant_entries_add(struct topic_trial *p)
 {
@@ -112,8 +142,8 @@ bool topic_trial_begin(struct topic_trial *p)
             own_n + acl_client_rules(t->acl[side], who, v + own_n, TRIAL_ENTRIES_MAX - own_n);
     }
     p->common_n = 0;
-    while (is_same && p->common_n < n[BEFORE] && p->common_n < n[AFTER] &&
-           bytes_eq(p->entries[BEFORE][p->common_n]->text, p->entries[AFTER][p->common_n]->text))
+    while (p->common_n < n[BEFORE] && p->common_n < n[AFTER] &&
+           entries_agree(p, p->common_n, p->common_n, is_same))
         p->common_n++;
     tenant_entries_add(p);
     const bool is_cut = n[BEFORE] == TRIAL_ENTRIES_MAX || n[AFTER] == TRIAL_ENTRIES_MAX;
@@ -123,25 +153,12 @@ bool topic_trial_begin(struct topic_trial *p)
     if ((is_cut && t->acl[BEFORE] != t->acl[AFTER]) ||
         (t->has_source_acl_changed && !p->sides[AFTER].is_superuser))
         shift_unknown(p);
+    /* Equal entries at the end may be uncovered by those before them, so they are tried, but only once. */
+    for (uint32_t end = n[BEFORE];
+         end > p->common_n && n[AFTER] > p->common_n && entries_agree(p, end - 1, n[AFTER] - 1, is_same);
+         end--)
+        p->entries_n[AFTER]--;
     return is_cut || !is_same || t->conf->changes_settings || n[BEFORE] + n[AFTER] > 2 * p->common_n;
-}
-
-static struct bytes entry_filter(const struct acl_rule *entry)
-{
-    return entry->has_filter ? entry->filter : bytes_str("#");
-}
-
-/* Returns the entry's filter with the client's values. n is 0 if it lacks one. */
-static struct bytes entry_fill(const struct acl_rule *entry, const struct acl_client *who,
-                               uint8_t room[FILLED_BYTES_MAX])
-{
-    const struct client_values v = {.client_id = client_id_own(who->client_id, who->has_tenant),
-                                    .username = who->username,
-                                    .cert_name = who->cert_name,
-                                    .attrs = who->attrs};
-    if (!entry->has_placeholder || entry->is_eq)
-        return entry_filter(entry);
-    return placeholders_fill(entry->filter, PLACEHOLDERS_OF_ACL, &v, room, FILLED_BYTES_MAX);
 }
 
 static void shift_count(struct topic_trial *p, enum shift shift, enum acl_action action, struct bytes name)
