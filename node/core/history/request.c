@@ -7,10 +7,13 @@
 
 /* A shard asks one leader for so many pages of the past at a time, which leaves the link to publishers. */
 enum { REPLAYS_MAX = 4 };
+/* A live read looks for an equal one among so many of the last requests. */
+enum { EQUAL_LOOKS_MAX = 16 };
 
 struct history_request {
-    struct endpoint end; /* open while the request is sent */
-    struct list link;    /* in requests.unsent otherwise */
+    struct endpoint end;   /* open while the request is sent */
+    struct list link;      /* in requests.unsent otherwise, or among another's followers */
+    struct list followers; /* equal reads, which take this one's page instead of being sent */
     struct shard *shard;
     struct leadership lead; /* that it was sent to, */
     uint64_t generation;    /* over this generation of the link */
@@ -46,6 +49,36 @@ static bool leader_lacks_histories(const struct history_request *r)
     return peer != LINKS && !(sh->partitions->links[peer].features & RPC_FEATURE_HISTORIES);
 }
 
+static bool request_may_follow(const struct history_request *r, const struct history_request *sent)
+{
+    const struct history_query *a = &r->query, *b = &sent->query;
+    return !r->is_delete && !sent->is_delete && r->deadline_ms >= sent->deadline_ms &&
+           a->from.value == b->from.value && a->from.kind == b->from.kind && a->until.kind == b->until.kind &&
+           a->until.value == b->until.value && a->every_ms == b->every_ms && a->limit == b->limit &&
+           a->waits == b->waits && bytes_eq(a->filter, b->filter) && bytes_eq(r->name, sent->name);
+}
+
+static bool request_follow(struct history_request *r, struct history_request *sent)
+{
+    if (!request_may_follow(r, sent))
+        return false;
+    list_del(&r->link);
+    list_push(&sent->followers, &r->link);
+    return true;
+}
+
+/* Only a live read may follow one that was sent before it began. Others have to see all that was recorded
+ * until then. */
+static bool request_follow_earlier(struct history_request *r)
+{
+    const struct list *sent = &r->shard->histories->requests.sent.all;
+    uint32_t looks = r->query.waits && r->query.from.kind == HISTORY_FROM_POSITION ? EQUAL_LOOKS_MAX : 0;
+    for (struct list *l = sent->prev; looks && l != sent; l = l->prev, looks--)
+        if (request_follow(r, container_of(l, struct history_request, end.link)))
+            return true;
+    return false;
+}
+
 static void request_try(struct history_request *r)
 {
     struct shard *sh = r->shard;
@@ -53,12 +86,17 @@ static void request_try(struct history_request *r)
     r->place = history_place(sh, r->name);
     const uint32_t peer = node_is_alone(sh) ? LINK_SELF : leader_link(sh, r->place);
     uint32_t *replays = &sh->histories->requests.replays[r->place];
-    if (r->is_paused || peer == LINKS || leader_lacks_histories(r) || (!q->waits && *replays >= REPLAYS_MAX))
+    if (r->is_paused || peer == LINKS || leader_lacks_histories(r) ||
+        (!q->waits && *replays >= REPLAYS_MAX) || request_follow_earlier(r))
         return;
     *replays += !q->waits;
     if (!node_is_alone(sh)) {
         r->lead = leadership_known(sh, r->place);
         r->generation = sh->partitions->links[peer].generation;
+    }
+    for (struct list *l = r->link.next, *next; !q->waits && l != &sh->histories->requests.unsent; l = next) {
+        next = l->next;
+        request_follow(container_of(l, struct history_request, link), r);
     }
     list_del(&r->link);
     endpoint_connect(sh, &sh->histories->requests.sent, &r->end, peer, r->place);
@@ -72,8 +110,11 @@ static void request_try(struct history_request *r)
 
 static void requests_try(struct shard *sh)
 {
-    list_each_safe (l, &sh->histories->requests.unsent)
-        request_try(container_of(l, struct history_request, link));
+    struct list *unsent = &sh->histories->requests.unsent;
+    for (struct list *kept = unsent, *l; (l = kept->next) != unsent;) {
+        request_try(container_of(l, struct history_request, link)); /* may take later ones too */
+        kept = kept->next == l ? l : kept;
+    }
 }
 
 /* An answer to what was sent is ignored from now on. */
@@ -85,6 +126,7 @@ static void request_withdraw(struct history_request *r)
     all->requests.replays[r->place] -= !r->query.waits;
     endpoint_close(&all->requests.sent, &r->end);
     list_push(&all->requests.unsent, &r->link);
+    list_splice(&all->requests.unsent, &r->followers);
 }
 
 static struct history_request *request_start(const struct history_request *like, uint32_t timeout_ms)
@@ -92,6 +134,7 @@ static struct history_request *request_start(const struct history_request *like,
     struct history_request *r = mem_alloc(sizeof *r + like->name.n + like->query.filter.n);
     uint8_t *text = r->text;
     *r = *like;
+    list_init(&r->followers);
     r->name = bytes_keep(&text, like->name.n <= HISTORY_NAME_MAX ? like->name : bytes_str(""));
     r->query.filter = bytes_keep(&text, like->query.filter);
     r->deadline_ms = r->shard->now_ms + timeout_ms;
@@ -127,9 +170,17 @@ static void request_finish(struct history_request *r, enum history_result result
                            const struct history_page *page)
 {
     const struct history_request ended = *r;
+    struct list followers;
+    list_init(&followers);
+    list_splice(&followers, &r->followers);
     history_request_cancel(r);
     requests_try(ended.shard); /* before the next request of the same reader */
     ended.done(ended.shard, ended.arg, result, page);
+    for (struct list *l; (l = list_pop(&followers));) {
+        struct history_request *follower = container_of(l, struct history_request, link);
+        follower->done(follower->shard, follower->arg, result, page);
+        free(follower);
+    }
 }
 
 void history_on_page(struct shard *sh, const struct shard_message *m)
