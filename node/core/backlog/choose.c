@@ -3,6 +3,7 @@
 
 #include "node/core/backlog/job_end.h"
 #include "node/core/session/session.h"
+#include "node/kit/memory_budget.h"
 #include "proto/base/hash.h"
 
 bool consumer_is_linked(const struct consumer *c)
@@ -16,12 +17,22 @@ bool consumer_gets_tickets(const struct consumer *c)
     return c->reports_finished && strategy_has_affinity(c->backlog->shard->settings->share_strategy);
 }
 
+/* A leased job stays in its backlog's memory. Beyond the node's budget for those, a worker that holds much
+ * has to finish a job before it gets the next. */
+static bool consumer_has_budget(const struct consumer *c)
+{
+    enum { NODE_HELD_BYTES = 64 << 20, CONSUMER_HELD_BYTES = 64 << 10 };
+    const struct shard *sh = c->backlog->shard;
+    return c->held_bytes < CONSUMER_HELD_BYTES ||
+           sh->groups->held_bytes * sh->node->conf.shards < memory_budget(NODE_HELD_BYTES);
+}
+
 bool consumer_has_room(const struct consumer *c)
 {
     const struct group_backlog *b = c->backlog;
     return c->sent < c->allowed && !c->is_retired && (!b->prefetch || c->held < b->prefetch) &&
            !(c->held && lease_first(&c->leases)->is_suspect) && b->shard->now_ms >= c->paused_until_ms &&
-           consumer_is_linked(c);
+           consumer_is_linked(c) && consumer_has_budget(c);
 }
 
 bool consumer_takes(const struct consumer *c, const struct lease *l)

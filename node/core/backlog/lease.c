@@ -84,6 +84,8 @@ void lease_hold(struct consumer *c, struct lease *l)
     l->is_alone = !oldest;
     l->begun_ms = oldest ? 0 : l->sent_ms;
     c->held++;
+    c->held_bytes += l->bytes;
+    c->backlog->shard->groups->held_bytes += l->bytes;
 }
 
 /* Takes the lease out of its list, and from its holder. The holder's oldest job counts as begun. */
@@ -103,6 +105,8 @@ static void lease_unlink(struct group_backlog *b, struct lease *l)
     if (was_moved)
         return;
     c->held--;
+    c->held_bytes -= l->bytes;
+    b->shard->groups->held_bytes -= l->bytes;
     struct lease *oldest = lease_first(&c->leases);
     CHECK(!c->held == !oldest);
     if (oldest && !oldest->begun_ms)

@@ -15,6 +15,7 @@
 #include "node/core/partition/alone.h"
 #include "node/core/partition/state.h"
 #include "node/core/publish_out.h"
+#include "node/core/session/payloads.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/base/tenant_id.h"
@@ -209,6 +210,8 @@ static bool job_fits(const struct group_member *m, const struct publication *p)
 static bool job_deliver(struct group_member *m, struct publication *p)
 {
     const uint32_t before = p->receivers + p->refused;
+    if (unlikely(p->m.payload.n >= OUT_FLOOR)) /* the workers of other groups may get the same job */
+        publication_share_payload(m->session->shard, p);
     deliver_sub(m->session->shard, p, m->sub, m->sub->retain_as_published && p->m.retain);
     const bool is_allowed = p->receivers + p->refused != before;
     m->deliveries += is_allowed;

@@ -49,6 +49,7 @@ struct consumer {
                                  answers */
     uint64_t hung_on;         /* the job since whose beginning it has not answered; 0: none */
     uint64_t paused_until_ms; /* it has declined a QoS 2 job, and gets no jobs until then */
+    uint64_t held_bytes;      /* of `leases` */
     uint32_t held;            /* the length of `leases` */
     uint32_t number;          /* within its backlog, never used again */
     uint32_t rank;            /* a hash of the client id, which orders the consumers */
@@ -150,6 +151,7 @@ struct groups {
     struct list backlogs, backlogs_due;
     struct list members, members_due;
     struct endpoints consumers, joined;
+    uint64_t held_bytes; /* of all consumers */
     uint32_t member_number;
     uint64_t look_ms; /* of the next look at all backlogs and members */
 };
