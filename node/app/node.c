@@ -28,6 +28,7 @@
 #include "node/io/access/authz.h"
 #include "node/io/devices/registry.h"
 #include "node/io/history_thread.h"
+#include "node/io/spool.h"
 #include "node/io/io.h"
 #include "node/io/traces.h"
 #include "node/core/access/bans_change.h"
@@ -151,6 +152,8 @@ static void store_ops_make(struct parts *p, struct node_conf *nc)
     p->history_thread = history_thread_new(&(struct history_thread_conf){p->store, ops, to_worker, p});
     p->store_meter = (struct store_meter){p->store, ops, p->conf->node.data_dir, p->conf->storage.map_size};
     nc->histories = history_thread_ops(p->history_thread);
+    p->spool = spool_new(p->conf->node.data_dir);
+    nc->partitions.spool = spool_ops_of(p->spool);
     nc->space = store_meter_ops(&p->store_meter);
 }
 
@@ -348,7 +351,9 @@ static void parts_stop(struct parts *p)
     history_thread_free(p->history_thread);
     authn_free(p->authn);
     authz_free(p->authz);
+    spool_stop(p->spool);
     node_free(p->node);
+    spool_free(p->spool);
     replication_free(p->replication);
     limits_free(p->limits);
     rule_registry_free(p->rule_registry);

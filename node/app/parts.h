@@ -34,6 +34,7 @@ struct parts {
     struct cluster_view_ops cluster_view;
     struct store_meter store_meter;
     struct history_thread *history_thread;
+    struct spool *spool;
     struct replication *replication; /* NULL: sessions are not replicated */
     struct authn *authn;
     struct authz *authz;

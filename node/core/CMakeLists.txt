@@ -105,6 +105,7 @@ covey_library(NAME node_core SOURCES
   partition/tunnel/edge_deliver.c
   partition/tunnel/edge_relay.c
   partition/tunnel/edge_set.c
+  partition/tunnel/edge_spool.c
   partition/tunnel/edge_verify.c
   partition/import/flush.c
   partition/gather.c

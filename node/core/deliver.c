@@ -38,15 +38,14 @@ static void deliver_qos0(struct shard *sh, struct publication *p, struct session
                          const struct publish_how *how)
 {
     struct conn *c = s->conn;
-    if (c && (likely(conn_has_room(c)) || conn_has_room_for(c, p->m.payload.n))) {
+    if (c && (likely(conn_has_room(c)) || conn_has_room_for(c, p->m.payload.n)) &&
+        payload_budget_takes_qos0(c, p->m.payload)) {
         if (likely(!(c->awaits_commit | p->hold)) || !qos0_wait_add(c, p, how))
             conn_publish(sh, c, p, how);
         return;
     }
     if (c) {
-        COUNT(sh, DROPPED_SLOW_READER);
-        note_drop(s, p, JOURNAL_SLOW_READER);
-        s->dropped++;
+        note_slow_reader(s, p);
         return;
     }
     COUNT(sh, DROPPED_OFFLINE_QOS0);
@@ -100,9 +99,7 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
     if (!s->q)
         s->q = sendq_new(1);
     struct sendq *q = s->q;
-    const bool lacks_budget = unlikely(p->m.payload.n >= OUTBUF_REF_MIN) && how->qos && s->conn &&
-                              s->conn->is_tunnel && !payload_budget_admits(s->conn, p->m.payload);
-    bool now = may_now && !lacks_budget && how->qos && can_send_now(s, p) &&
+    bool now = may_now && how->qos && can_send_now(s, p) && payload_budget_admits(s->conn, p->m.payload) &&
                (!persistent || (!is_held(s, how) && persist_reserve(s)));
     if (!now && queue_refuses(p, s, how->qos))
         return false;
@@ -114,9 +111,7 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
     uint64_t seq = q->next;
     /* What is in flight has to be in the window, however long a client that withholds one acknowledgement
      * makes it. A message outside of the window leaves the memory once it is stored. */
-    struct slot *slot = sendq_push(q, !persistent || now ? UINT32_MAX
-                                      : lacks_budget     ? 0
-                                                         : session_window_max(s));
+    struct slot *slot = sendq_push(q, !persistent || now ? UINT32_MAX : session_window_max(s));
     slot->msg = m ? msg_ref(m) : NULL;
     slot->qos = how->qos & 3;
     slot->retain = how->retain;

@@ -46,3 +46,10 @@ void note_link(struct shard *sh, enum journal_what what, uint32_t peer, const ch
 {
     TELL(sh, noted, .what = what, .peers = 1ull << peer, .detail = peer, .text = text);
 }
+
+void note_slow_reader(struct session *s, const struct publication *p)
+{
+    COUNT(s->shard, DROPPED_SLOW_READER);
+    note_drop(s, p, JOURNAL_SLOW_READER);
+    s->dropped++;
+}

@@ -30,5 +30,7 @@ void note_message(struct shard *sh, const struct publication *p, enum journal_wh
 /* Of the link to a peer: JOURNAL_LINK_DOWN, _LINK_UP, or _NODE_GIVEN_UP: what waited for it has been dropped.
  */
 void note_link(struct shard *sh, enum journal_what what, uint32_t peer, const char *text);
+/* Counts and notes a message with QoS 0 for which the client has no room. */
+void note_slow_reader(struct session *s, const struct publication *p);
 
 #endif

@@ -204,6 +204,8 @@ struct node {
     uint64_t route_generations[PARTITIONS_MAX];
     struct roster_entry roster[PEERS_MAX];    /* by number, as of the start */
     uint64_t queue_excess_bytes[QUEUE_POOLS]; /* see queue/budget.h; atomic */
+    uint64_t copied_bytes[PEERS_MAX + 1];     /* by link, see partition/tunnel/payload_budget.h; atomic */
+    uint64_t budget_waits, budget_overdue_ms; /* as in struct payload_budget_figures; atomic */
     uint64_t transfer_bytes[PEERS_MAX + 1];   /* by link, see partition/tunnel/transfer.h; atomic */
     uint64_t history_readers[1024];           /* see history/reader_count.c; atomic */
 };

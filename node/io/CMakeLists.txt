@@ -46,6 +46,7 @@ covey_library(NAME node_io
     proxy_header.c
     reload.c
     access/remember.c
+    spool.c
     sources/connection_pool.c
     sources/driver.c
     sources/failed_queries.c

@@ -224,8 +224,30 @@ void outbuf_push_input(struct outbuf *o, const struct outpool *p, struct bytes b
     outbuf_push_share(o, in, at, b.n);
 }
 
+struct outfile *outfile_ref(struct outfile *f)
+{
+    __atomic_add_fetch(&f->refs, 1, __ATOMIC_RELAXED);
+    return f;
+}
+
+void outfile_unref(struct outfile *f)
+{
+    if (f && !__atomic_sub_fetch(&f->refs, 1, __ATOMIC_ACQ_REL))
+        free(f);
+}
+
+void outseg_move_to_file(struct outseg *s, struct outfile *f)
+{
+    CHECK(outseg_has_msg(s) && s->u.msg->payload_n == f->bytes.n);
+    msg_unref(s->u.msg);
+    s->u.file = outfile_ref(f);
+    s->is_file = true;
+}
+
 static const uint8_t *seg_bytes(const struct outseg *s)
 {
+    if (unlikely(s->is_file))
+        return s->u.file->bytes.p + s->off;
     return (s->is_share ? s->u.share->b : msg_payload(s->u.msg).p) + s->off;
 }
 
@@ -233,6 +255,8 @@ static void seg_end(const struct outseg *s, struct outpool *p)
 {
     if (s->is_share)
         outshare_unref(p, s->u.share);
+    else if (s->is_file)
+        outfile_unref(s->u.file);
     else
         msg_unref(s->u.msg);
 }
@@ -276,6 +300,29 @@ void outbuf_own(struct outbuf *o, struct outpool *p)
     free(o->segs);
     pool_put(p, o->buf, o->cap);
     *o = own;
+}
+
+void outbuf_make_segments(struct outbuf *o, struct outpool *p)
+{
+    struct outbuf made = {0};
+    struct msg *copied = o->len > o->off ? msg_new_owner(o->len - o->off) : NULL;
+    if (!copied)
+        return;
+    memcpy(copied->data, o->buf + o->off, copied->payload_n);
+    for (uint32_t i = 0, at = 0; i <= o->segs_n; i++) {
+        const uint32_t end = (i < o->segs_n ? o->segs[i].at : o->len) - o->off;
+        if (end > at)
+            seg_add(&made, &(struct outseg){.u.msg = msg_ref(copied), .off = at, .end = end});
+        at = end;
+        if (i < o->segs_n) {
+            o->segs[i].at = 0;
+            seg_add(&made, &o->segs[i]);
+        }
+    }
+    msg_unref(copied);
+    free(o->segs);
+    pool_put(p, o->buf, o->cap);
+    *o = made;
 }
 
 int outbuf_iov(const struct outbuf *o, struct iovec *iov, int iov_max)

@@ -57,17 +57,33 @@ static inline bool outshare_has(const struct outshare *s, struct bytes b)
     return at < s->cap && b.n <= s->cap - at;
 }
 
+/* Bytes in a mapped file. The struct is from malloc(), and any thread may hold a reference. */
+struct outfile {
+    uint32_t refs; /* atomic */
+    struct bytes bytes;
+};
+struct outfile *outfile_ref(struct outfile *f);
+void outfile_unref(struct outfile *f); /* NULL is fine */
+
 /* A payload, or shared bytes, between the bytes before and from `at` of buf. */
 struct outseg {
     union {
         struct msg *msg;
         struct outshare *share;
+        struct outfile *file;
     } u;
     uint32_t at;
     uint32_t off; /* into the payload or the shared bytes: what is to be sent */
     uint32_t end;
-    uint32_t is_share;
+    bool is_share, is_file;
 };
+
+static inline bool outseg_has_msg(const struct outseg *s)
+{
+    return !s->is_share && !s->is_file;
+}
+/* Replaces the segment's message by a file with the same payload, and takes a reference to that. */
+void outseg_move_to_file(struct outseg *s, struct outfile *f);
 
 struct outbuf {
     uint8_t *buf;
@@ -112,6 +128,9 @@ void outbuf_push_input(struct outbuf *o, const struct outpool *p, struct bytes b
 /* The socket takes no more for now: what is shared becomes its own, so that a slow reader holds nothing of
  * the others'. */
 void outbuf_own(struct outbuf *o, struct outpool *p);
+
+/* Moves the copied bytes into one message that segments refer to. Does nothing without memory. */
+void outbuf_make_segments(struct outbuf *o, struct outpool *p);
 
 /* Fills iov with what is to be sent next; answers how many entries (0: nothing waits). */
 int outbuf_iov(const struct outbuf *o, struct iovec *iov, int iov_max);

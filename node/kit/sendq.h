@@ -100,7 +100,6 @@ struct sendq {
     uint64_t reserved;          /* durable bound of sequence numbers */
     uint64_t began;             /* `next` when the queue was made or loaded */
     uint64_t load_at;           /* chunks from here on were not read back yet */
-    uint64_t unloaded_end;      /* from here on no message has left the window, see queue_unload() */
     uint64_t failed_end;        /* below: the store may lack a message, because a batch has failed */
     uint64_t next_at_last_look; /* see shard_seal_is_overdue() and queue_has_overdue() */
     struct chunk *chunks;       /* known to be in the store, ascending */
@@ -209,7 +208,7 @@ static inline bool sendq_has_disk_part(const struct sendq *q)
 static inline bool sendq_is_on_disk(const struct sendq *q, uint64_t seq)
 {
     const struct slot *slot = sendq_find(q, seq);
-    return !slot || (!slot->msg && (slot->state == SLOT_READY || slot->state == SLOT_RESEND));
+    return !slot || (!slot->msg && slot->state < SLOT_RELEASED);
 }
 /* Is there something to send, in memory or on disk? */
 static inline bool sendq_is_waiting(const struct sendq *q)

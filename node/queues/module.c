@@ -1,12 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The module of the alarms about clients' queues. */
+/* The module of the alarms and metrics about clients' queues. */
 #include "node/admin/module.h"
 
 #include "node/admin/command.h"
 #include "node/admin/kit/ask.h"
+#include "node/admin/metrics/exposition.h"
+#include "node/core/partition/tunnel/payload_budget.h"
+#include "node/core/partition/tunnel/spool_ops.h"
 #include "node/core/queue/alarms.h"
 
-enum { ALARM_QUEUE_FILLING, ALARM_QUEUE_FULL, ALARM_QUEUE_CAPPED };
+enum {
+    ALARM_QUEUE_FILLING,
+    ALARM_QUEUE_FULL,
+    ALARM_QUEUE_CAPPED,
+    ALARM_DELIVERIES_WAITING,
+    ALARM_SPOOL_FAILED
+};
 static const struct alarm_help queue_alarms[] = {
     [ALARM_QUEUE_FILLING] =
         {
@@ -38,6 +47,25 @@ static const struct alarm_help queue_alarms[] = {
             "because `mqtt.max_mqueue_len` is set.",
             "Unless that is meant, remove the key from the file, or run `covey ctl config unset "
             "mqtt.max_mqueue_len`. The default does not limit such a client.",
+        },
+    [ALARM_DELIVERIES_WAITING] =
+        {
+            "Queues",
+            "deliveries_waiting",
+            LEVEL_HINT,
+            "A large message for a connected persistent client has waited 10 s for the node's delivery "
+            "budget.",
+            "No message with QoS 1 or 2 is lost. Publish large messages more slowly, and check the disks and "
+            "the "
+            "links between the nodes.",
+        },
+    [ALARM_SPOOL_FAILED] =
+        {
+            "Queues",
+            "spool_failed",
+            LEVEL_WARNING,
+            "The node cannot move the output of slow clients to disk, so they may delay other clients.",
+            "Free or add disk space for `node.data_dir`. The spool takes at most a third of the free space.",
         },
     {0},
 };
@@ -116,7 +144,43 @@ static void queue_alarms_check(struct admin_env *env, uint64_t wall_ms)
             raisers[kind](&c, &c.found[kind][i]);
 }
 
+static void budget_alarms_check(struct admin_env *env, uint64_t wall_ms)
+{
+    enum { OVERDUE_SHOWN_MS = 5000 };
+    struct spool_ops *spool = node_conf(env->conf.node)->partitions.spool;
+    const int error = spool ? __atomic_exchange_n(&spool->error, 0, __ATOMIC_RELAXED) : 0;
+    const uint64_t overdue_ms = payload_budget_figures(env->conf.node).overdue_ms;
+    if (overdue_ms && llabs((long long)(wall_ms - overdue_ms)) < OVERDUE_SHOWN_MS)
+        alarm_note(&env->alarms, wall_ms, &queue_alarms[ALARM_DELIVERIES_WAITING], NULL,
+                   "Large messages wait for the delivery budget");
+    if (error)
+        alarm_on(&env->alarms, wall_ms, &queue_alarms[ALARM_SPOOL_FAILED], NULL,
+                 "The output of slow clients cannot be written to disk: %s", strerror(error));
+}
+
+static void queues_tick(struct admin_env *env, uint64_t wall_ms)
+{
+    queue_alarms_check(env, wall_ms);
+    budget_alarms_check(env, wall_ms);
+}
+
+static void budget_metrics_put(struct text *out, struct admin_env *env)
+{
+    if (!node_conf(env->conf.node)->partitions.count) /* a single node has no tunnels */
+        return;
+    const struct payload_budget_figures f = payload_budget_figures(env->conf.node);
+    exposition_gauge(
+        out, "covey_delivery_budget_used_bytes", f.used_bytes,
+        "Bytes in memory on their way to the persistent clients whose sessions this node leads.");
+    exposition_gauge(out, "covey_delivery_spool_bytes", f.spooled_bytes,
+                     "Output for slow clients of this node that waits in temporary files.");
+    exposition_head(out, "covey_delivery_budget_waits_total", "counter",
+                    "Times that a client's messages began to wait for the delivery budget.");
+    text_printf(out, "covey_delivery_budget_waits_total %llu\n", (unsigned long long)f.waits);
+}
+
 const struct admin_module queues_module = {
     .alarms = {queue_alarms},
-    .tick = queue_alarms_check,
+    .tick = queues_tick,
+    .metrics_put = budget_metrics_put,
 };

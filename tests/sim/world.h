@@ -36,6 +36,7 @@ struct pipe_end {
     struct wbuf up;    /* on the way to the broker */
     struct wbuf held;  /* arrived, but not a whole packet yet */
     struct wbuf down;  /* on the way to the client */
+    uint64_t stalled_until_ms;
 };
 
 /* The settings of a cluster that decide how its mechanisms meet. */
@@ -46,6 +47,7 @@ struct world_timers {
     uint32_t election_ms, lead_back_ms, log_bytes;                            /* see struct multiraft_conf */
     bool has_rounds;
     struct payload_conf payloads;
+    uint32_t stall_ms; /* a slow reader stops so long within a large payload */
 };
 
 /* A world with the product's default timers. */

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/memory_spool.h"
 #include "node/core/clock/own_time.h"
 #include "node/core/shard_i.h"
 #include "node/features/features.h"
@@ -88,6 +89,7 @@ static int64_t own_time_start(struct world_node *n)
 
 static struct partition_conf partitions_of(const struct world_node *n)
 {
+    static struct spool_ops spool = {.submit = memory_spool_submit};
     return (struct partition_conf){.count = n->replicator ? n->world->partitions_n : 0,
                                    .barrier_ms = 250,
                                    .claim_ms = WORLD_CLAIM_MS,
@@ -98,6 +100,7 @@ static struct partition_conf partitions_of(const struct world_node *n)
                                    .outbox_memory_bytes = n->world->timers.outbox_memory_bytes,
                                    .slice_size = n->world->timers.slice_size,
                                    .payloads = n->world->timers.payloads,
+                                   .spool = &spool,
                                    .takeover_ms = 20000,
                                    .replicator = n->replicator};
 }

@@ -81,6 +81,8 @@ static void pipe_flush(struct world *w, struct pipe_end *p)
         outbuf_consume(&p->core.out, pool, take);
         if (slow) {
             p->core.write_blocked = !outbuf_is_empty(&p->core.out);
+            if (w->timers.stall_ms && p->core.out.seg_bytes >= OUTBUF_REF_MIN)
+                p->stalled_until_ms = w->now_ms + w->timers.stall_ms;
             return;
         }
     }
@@ -117,7 +119,7 @@ void pipes_turn(struct world_node *n, struct shard *sh)
         struct pipe_end *p = w->pipes[k];
         if (!p || !p->is_open || p->core.shard != sh)
             continue;
-        if (p->core.write_blocked && world_chance(w, 50)) {
+        if (p->core.write_blocked && w->now_ms >= p->stalled_until_ms && world_chance(w, 50)) {
             pipe_flush(w, p);
             if (!p->core.write_blocked)
                 conn_on_writable(&p->core);

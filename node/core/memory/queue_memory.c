@@ -16,15 +16,9 @@ static uint32_t unload_bytes_min(const struct session *s)
 {
     if (memory_has_reached(s->shard, s->conn ? MEMORY_LOW : MEMORY_HALF))
         return 0;
+    if (s->partition && s->shard->node->conf.partitions.payloads.shared_bytes_min) /* a transfer holds it */
+        return s->shard->node->conf.partitions.payloads.shared_bytes_min;
     return !s->conn || memory_has_reached(s->shard, MEMORY_HALF) ? UNLOAD_LARGE_BYTES : UINT32_MAX;
-}
-
-/* A chunk does not say which member of a group or which reader of a history a message is for. */
-static bool slot_may_unload(const struct session *s, const struct slot *slot)
-{
-    return slot->msg && !slot_is_transient(slot) && !slot->is_job && !slot->is_of_history &&
-           (slot->state == SLOT_READY || slot->state == SLOT_RESEND ||
-            (slot->state == SLOT_SENT && !s->conn));
 }
 
 void queue_unload(struct session *s, uint64_t from, uint64_t to)
@@ -34,19 +28,10 @@ void queue_unload(struct session *s, uint64_t from, uint64_t to)
     if (bytes_min == UINT32_MAX || session_is_hidden(s) || !session_is_persistent(s))
         return;
     from = from > q->failed_end ? from : q->failed_end;
-    for (uint32_t i = q->chunks_n; i-- > 0 && q->chunks[i].last >= from;) {
-        const struct chunk *chunk = &q->chunks[i];
-        for (uint64_t seq = chunk->first > from ? chunk->first : from; seq <= chunk->last && seq < to;
-             seq++) {
-            struct slot *slot = ring_has(&q->win, seq) ? ring_at(&q->win, seq) : NULL;
-            if (!slot || !slot_may_unload(s, slot) || slot->msg->payload_n < bytes_min)
-                continue;
+    for (uint64_t seq = from > sendq_low(q) ? from : sendq_low(q); seq < to && seq < q->win.end; seq++) {
+        struct slot *slot = ring_at(&q->win, seq);
+        if (slot->msg && slot->msg->payload_n >= bytes_min && queue_reload_key(s, seq))
             slot_clear(slot);
-            if (slot->state == SLOT_SENT) /* sendq_rewind() would take it for done */
-                slot->state = SLOT_RESEND;
-            q->load_at = chunk->first < q->load_at ? chunk->first : q->load_at;
-            q->unloaded_end = seq < q->unloaded_end ? q->unloaded_end : seq + 1;
-        }
     }
 }
 
@@ -69,10 +54,12 @@ static uint64_t next_chunk_bytes(const struct session *s)
     struct store_reader *r = queue_reader(s);
     struct bytes key, value;
     uint8_t wanted[KEY_N];
+    const uint64_t unloaded = queue_reload_key(s, s->q->sent);
     if (!r || store_read_begin(r) != OK)
         return 0;
     const bool is_found =
-        store_seek(r, STORE_QUEUE, queue_key(wanted, s, s->q->load_at), &key, &value) == OK &&
+        store_seek(r, STORE_QUEUE, queue_key(wanted, s, unloaded ? unloaded : s->q->load_at), &key, &value) ==
+            OK &&
         is_chunk_of(s, key);
     const uint64_t bytes = is_found ? chunk_loaded_bytes(value) : 0;
     store_read_end(r);

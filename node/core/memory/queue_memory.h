@@ -7,7 +7,7 @@
 
 #include "node/core/memory/pressure.h"
 
-/* Frees the stored messages among [from, to) that wait, as far as their size and the memory call for it.
+/* Frees the stored messages among [from, to), as far as their size and the memory call for it.
  * Their slots stay in the window, and queue_fetch() fills them again. */
 void queue_unload(struct session *s, uint64_t from, uint64_t to);
 /* Whether the next message, which is not in memory, may be fetched. If not, a later tick pumps the session.

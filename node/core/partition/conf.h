@@ -17,6 +17,7 @@
 #include "proto/rpc/node_id.h"
 #include "proto/shard/messages.h"
 
+struct spool_ops;
 struct store_batch;
 
 enum {
@@ -59,13 +60,12 @@ struct replicator {
 
 /* Large payloads in tunnels, see tunnel/transfer.h and tunnel/payload_budget.h. */
 struct payload_conf {
-    uint32_t shared_bytes_min;  /* a smaller payload is copied; OUTBUF_REF_MIN or more. 0: all are copied */
-    uint32_t waiting_bytes_min; /* a smaller payload does not wait for the budget */
+    uint32_t shared_bytes_min; /* a smaller payload is copied; OUTBUF_REF_MIN or more. 0: all are copied */
     uint32_t piece_bytes;
     uint32_t window_bytes; /* of unacknowledged pieces on a link */
     uint32_t budget_bytes; /* of the node; its links have equal shares */
 };
-#define PAYLOAD_CONF_DEFAULT ((struct payload_conf){16 << 10, 256 << 10, 60 << 10, 4 << 20, 128 << 20})
+#define PAYLOAD_CONF_DEFAULT ((struct payload_conf){16 << 10, 60 << 10, 4 << 20, 128 << 20})
 
 struct partition_conf {
     uint32_t count;                         /* 0: sessions are not replicated */
@@ -84,6 +84,7 @@ struct partition_conf {
     bool takes_clean; /* clean sessions are replicated too, so that tests can send every client through a
                          tunnel */
     struct payload_conf payloads;
+    struct spool_ops *spool; /* see tunnel/spool_ops.h; may be NULL */
     const struct replicator *replicator;
 };
 

@@ -441,7 +441,7 @@ static void (*const handlers[MESSAGE_KINDS])(struct shard *sh, const struct shar
     [MESSAGE_PAYLOAD_CREDIT] = transfers_on_credit,
     [MESSAGE_PAYLOAD_WRITTEN] = payload_budget_on_written,
     [MESSAGE_PAYLOAD_DROP] = edge_cache_on_drop,
-    [MESSAGE_RECLAIM] = edge_cache_on_reclaim,
+    [MESSAGE_SPOOL] = payload_budget_on_spool,
     [MESSAGE_CLOSE] = edge_on_message,
     [MESSAGE_LEADER_CREDIT] = edge_on_message,
     [MESSAGE_LEADER_RESET] = edge_on_message,

@@ -200,6 +200,7 @@ struct partitions {
     struct transfers *transfers;
     struct endpoints cached; /* see tunnel/edge_cache.h */
     struct list cached_in_use;
+    struct edge_spool *spool;  /* NULL until it is needed */
     struct list receivers_due; /* with answers to send */
     struct list edges_waiting; /* the urgent ones, see tunnel/edge_set.h */
     struct list listeners;     /* struct listener_copy */

@@ -2,6 +2,7 @@
 #include "node/core/deliver.h"
 #include "node/core/memory/queue_memory.h"
 #include "node/core/partition/state.h"
+#include "node/core/partition/tunnel/payload_budget.h"
 #include "node/core/publish_out.h"
 #include "node/core/retain/replay_i.h"
 #include "node/core/session/payloads.h"
@@ -65,7 +66,8 @@ bool replay_queue_takes(struct session *s, uint32_t n, uint64_t bytes)
 
 bool replay_session_takes(const struct session *s, const struct publication *p, unsigned qos)
 {
-    return qos ? !s->q || !deliver_queue_is_full(s, p) : s->conn && conn_has_room(s->conn);
+    return qos ? !s->q || !deliver_queue_is_full(s, p)
+               : s->conn && conn_has_room(s->conn) && payload_budget_takes_qos0(s->conn, p->m.payload);
 }
 
 /* ---- before its turn ------------------------------------------------------------------------------ */
@@ -129,7 +131,8 @@ static bool has_room(const struct subscription *sub, const struct publication *p
         s->partition || (session_is_persistent(s) && replay_qos(sub, p) == 2) ? s->inflight_max : 1;
     const uint64_t queued = s->q ? s->q->next - s->q->sent : 0;
     return outbuf_bytes(&s->conn->out) < REPLAY_OUT_BYTES && conn_has_room(s->conn) &&
-           (!queued || (queued < queued_max && fits_half(s, 1, deliver_queued_size(p))));
+           (!queued || (queued < queued_max && fits_half(s, 1, deliver_queued_size(p)))) &&
+           payload_budget_admits(s->conn, p->m.payload);
 }
 
 static bool paced_send(void *ctx, struct subscription *sub, struct bytes record)

@@ -9,6 +9,7 @@
 #include "node/core/session/persist.h"
 #include "node/core/session/persist_defer.h"
 #include "node/core/session/session.h"
+#include "node/core/session/queue_disk.h"
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
 
@@ -33,6 +34,8 @@ static struct slot *slot_of(struct session *s, uint16_t packet_id, unsigned qos,
     if (!s->q)
         return NULL;
     *seq = sendq_seq(s->q, packet_id);
+    if (POINT_IS_ON(s->shard, acknowledged)) /* its listeners want the message */
+        queue_reload(s, *seq);
     struct slot *slot = *seq ? sendq_find(s->q, *seq) : NULL;
     return slot && slot->qos == qos && slot->state == state ? slot : NULL;
 }

@@ -69,6 +69,8 @@ static void send_slot(struct session *s, struct slot *slot, uint64_t seq, enum a
         if (!is_kept && !POINT_IS_ON(sh, acknowledged)) { /* nobody will ask for it again */
             msg_unref(slot->msg);
             slot->msg = NULL;
+        } else if (unlikely(p.m.payload.n >= OUTBUF_REF_MIN)) {
+            queue_unload(s, seq, seq + 1);
         }
     } else {
         session_acked(s, seq);
@@ -125,7 +127,7 @@ static bool queue_send(struct session *s)
         if (unlikely(s->conn->replay != NULL))
             replay_on_queue_step(s->conn);
         if (unlikely(sendq_is_on_disk(q, seq)) &&
-            ((s->conn->is_tunnel && !payload_budget_admits_next(s->conn, q)) || !queue_may_load(s)))
+            ((s->conn->is_tunnel && !payload_budget_admits_load(s->conn)) || !queue_may_load(s)))
             return false;
         if (unlikely(sendq_has_disk_part(q)) && q->win.first == q->win.end) {
             if (!queue_refill(s))
@@ -157,9 +159,10 @@ static bool queue_send(struct session *s)
         }
         if (!memory_admits_inflight(s, slot->msg->payload_n))
             return false;
-        if (s->conn->is_tunnel && unlikely(slot->msg->payload_n >= OUTBUF_REF_MIN) &&
-            !payload_budget_admits_next(s->conn, q))
+        if (!payload_budget_admits(s->conn, msg_payload(slot->msg))) {
+            queue_unload(s, seq, seq + 1);
             return false;
+        }
         enum answer said = POINT_IS_ON(s->shard, reach) ? reach_ask(s, slot, &m) : ANSWER_GO_ON;
         if (unlikely(said == ANSWER_LATER))
             return false; /* whoever was asked will call again */

@@ -5,6 +5,7 @@
 #include "node/core/deliver.h"
 #include "node/core/session/persist.h"
 #include "node/core/partition/state.h"
+#include "node/core/partition/tunnel/payload_budget.h"
 #include "node/core/publication.h"
 #include "node/core/publish_out.h"
 #include "node/core/session/session.h"
@@ -54,7 +55,10 @@ static void first_send(struct conn *c)
     const struct waiting *m = first_of(c);
     struct publication p = publication_of_queued(m->msg, c->shard->wall_ms);
     p.msg = msg_ref(m->msg);
-    conn_publish(c->shard, c, &p, &m->how);
+    if (payload_budget_takes_qos0(c, p.m.payload))
+        conn_publish(c->shard, c, &p, &m->how);
+    else
+        note_slow_reader(c->session, &p);
     publication_fini(c->shard, &p);
     first_free(c);
 }

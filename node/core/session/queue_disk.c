@@ -22,11 +22,8 @@ enum { CHUNK_BYTES_MAX = 64 << 10 };
 /* Where reading back has to start in order to find seq. */
 static uint64_t chunk_first_of(const struct sendq *q, uint64_t seq)
 {
-    for (uint32_t i = q->chunks_n; i > 0 && q->chunks[i - 1].last >= seq; i--) {
-        if (q->chunks[i - 1].first <= seq)
-            return q->chunks[i - 1].first;
-    }
-    return seq;
+    const struct chunk *chunk = chunk_find(q, seq);
+    return chunk ? chunk->first : seq;
 }
 
 /* Nobody knows of them afterwards, so the batch after one that fails deletes them again. */
@@ -159,7 +156,7 @@ void queue_on_stored(struct session *s, const struct sealed *sealed)
     if (unlikely(s->is_history))
         history_on_stored(s, sealed->to);
     /* What is stored and not near its turn need not stay in memory. */
-    if (!sendq_has_disk_part(q) && (q->load_at >= q->unloaded_end || sendq_low(q) >= q->unloaded_end))
+    if (!sendq_has_disk_part(q))
         q->load_at = chunk_first_of(q, q->win.end);
     while (q->tail.first < q->tail.end && q->tail.first < sealed->to) {
         struct slot *slot = ring_at(&q->tail, q->tail.first++);

@@ -26,6 +26,11 @@ struct store_reader *queue_reader(const struct session *s);
 /* Makes the slot at seq (== q->sent) be in the window: from the tail, or from the store. False: it cannot be
  * had now. */
 bool queue_fetch(struct session *s, uint64_t seq);
+/* The key of the committed chunk from which a slot of the window can be filled again, or 0. */
+uint64_t queue_reload_key(const struct session *s, uint64_t seq);
+/* Fills a slot that queue_unload() has emptied, which may move all slots. False: the chunk awaits a repair.
+ */
+bool queue_reload(struct session *s, uint64_t seq);
 /* Reads the next chunk of the disk-only part into the window, which is empty. q->sent moves over the numbers
  * that have no message, so that they take no slots. Returns false if the chunk waits for a repair. */
 bool queue_refill(struct session *s);

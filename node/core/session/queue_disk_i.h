@@ -21,6 +21,15 @@ static inline bool is_chunk_of(const struct session *s, struct bytes key)
     return key.n == KEY_N && be64_get(key.p) == s->number;
 }
 
+/* The known chunk whose range has seq, or NULL. */
+static inline const struct chunk *chunk_find(const struct sendq *q, uint64_t seq)
+{
+    for (uint32_t i = q->chunks_n; i > 0 && q->chunks[i - 1].last >= seq; i--)
+        if (q->chunks[i - 1].first <= seq)
+            return &q->chunks[i - 1];
+    return NULL;
+}
+
 static inline void chunk_add(struct sendq *q, uint64_t first, uint64_t last)
 {
     q->chunks = mem_room(q->chunks, q->chunks_n, &q->chunks_cap, sizeof *q->chunks);

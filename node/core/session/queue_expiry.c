@@ -15,6 +15,7 @@
 #include "node/core/session/queue_chunk.h"
 #include "node/core/session/queue_disk.h"
 #include "node/core/session/queue_rewrite.h"
+#include "node/core/memory/queue_memory.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
 
@@ -82,6 +83,7 @@ static void window_read(struct session *s, struct expiry_span *span)
     span->cost += SLOT_COST;
     if (ring_at(&q->win, seq)->state == SLOT_READY && queue_fetch(s, seq))
         slot_expire(s, span, seq);
+    queue_unload(s, seq, seq + 1);
     while (q->sent == sendq_low(q) && q->sent < q->win.end && ring_at(&q->win, q->sent)->state == SLOT_DONE)
         sendq_done(q, q->sent++);
 }

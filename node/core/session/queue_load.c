@@ -192,9 +192,35 @@ static void give_up(struct session *s, uint64_t seq)
     window_pad(q, q->tail.first < q->win.end + GAP_STEP ? q->tail.first : q->win.end + GAP_STEP);
 }
 
+/* A chunk does not say which member of a group or which reader of a history a message is for. */
+uint64_t queue_reload_key(const struct session *s, uint64_t seq)
+{
+    const struct sendq *q = s->q;
+    if (session_is_hidden(s) || seq >= q->committed || !ring_has(&q->win, seq))
+        return 0;
+    const struct slot *slot = ring_at(&q->win, seq);
+    if (!slot->qos || slot->is_job || slot->is_of_history || slot->state >= SLOT_RELEASED)
+        return 0;
+    const struct chunk *chunk = chunk_find(q, seq);
+    return chunk ? chunk->first : 0;
+}
+
+bool queue_reload(struct session *s, uint64_t seq)
+{
+    const uint64_t load_at = s->q->load_at, key = is_there(s->q, seq) ? 0 : queue_reload_key(s, seq);
+    if (!key)
+        return true;
+    s->q->load_at = key;
+    const enum chunk_result result = chunk_load(s, GAP_GETS_SLOTS);
+    s->q->load_at = load_at;
+    return result != CHUNK_STOPPED;
+}
+
 bool queue_fetch(struct session *s, uint64_t seq)
 {
     struct sendq *q = s->q;
+    if (!is_there(q, seq) && !queue_reload(s, seq))
+        return false;
     while (!is_there(q, seq)) {
         bool on_disk = ring_has(&q->win, seq) || sendq_has_disk_part(q);
         if (on_disk) {

@@ -20,6 +20,7 @@
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
 #include "node/core/session/will.h"
+#include "node/core/session/queue_disk.h"
 #include "node/core/shard_i.h"
 #include "node/core/session/wave.h"
 #include "proto/base/check.h"
@@ -195,12 +196,13 @@ static void members_set(struct session *s, enum subs_member state)
 }
 
 /* What was in flight on the old connection is sent again on the new one [MQTT-4.4.0-1]. */
-static void sendq_rewind(struct sendq *q)
+static void sendq_rewind(struct session *s)
 {
+    struct sendq *q = s->q;
     for (uint64_t i = sendq_low(q); i < q->sent; i++) {
         struct slot *slot = ring_at(&q->win, i);
         if (slot->state == SLOT_SENT) /* without its message, a leader before this one has sent it */
-            slot->state = slot->msg ? SLOT_RESEND : SLOT_DONE;
+            slot->state = slot->msg || queue_reload_key(s, i) ? SLOT_RESEND : SLOT_DONE;
     }
     q->sent = sendq_low(q);
     q->inflight = q->id_due_s = 0;
@@ -237,7 +239,7 @@ void session_link(struct session *s, struct conn *c)
     members_set(s, SUBS_ONLINE);
     session_timer_start(s);
     if (s->q)
-        sendq_rewind(s->q);
+        sendq_rewind(s);
     replay_attach(c);
 }
 

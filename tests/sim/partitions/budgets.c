@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "node/core/partition/tunnel/transfer.h"
+#include "node/core/partition/tunnel/tunnel_out.h"
 #include "node/core/shard_i.h"
 #include "tests/sim/partitions/sim.h"
 
@@ -23,17 +24,35 @@ static void link_check(const struct node *n, uint32_t peer)
     }
     if (bytes != transfers_bytes(n->shards[0], peer))
         finding("the transfers of a link have %" PRIu64 " bytes, and its budget counts others", bytes);
-    if (queued_bytes > conf->budget_bytes + conf->budget_bytes / 4 + n->conf.shards * largest)
+    if (queued_bytes > conf->budget_bytes + n->conf.shards * largest)
         finding("the transfers of a link have %" PRIu64 " bytes, beyond its budget", queued_bytes);
+}
+
+static void copies_check(const struct node *n, uint32_t peer)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < n->conf.shards; i++) {
+        list_each (l, &n->shards[i]->conns) {
+            struct conn *c = container_of(l, struct conn, all_link);
+            if (c->is_tunnel && tunnel_of(c)->end.peer == peer && tunnel_of(c)->payloads)
+                bytes += tunnel_of(c)->payloads->charged_bytes;
+        }
+    }
+    if (bytes != n->copied_bytes[peer])
+        finding("the tunnels of a link have %" PRIu64 " bytes of copies, and its budget counts others",
+                bytes);
 }
 
 void budgets_step(void)
 {
     const struct world *w = run.world;
     for (const struct world_node *n = w->nodes; n < w->nodes + w->nodes_n; n++)
-        for (uint32_t peer = 0; n->node && n->node->shards[0]->partitions && peer < LINKS; peer++)
+        for (uint32_t peer = 0; n->node && n->node->shards[0]->partitions && peer < LINKS; peer++) {
             if (n->node->transfer_bytes[peer])
                 link_check(n->node, peer);
+            if (n->node->copied_bytes[peer])
+                copies_check(n->node, peer);
+        }
 }
 
 static bool shard_has_payloads(const struct partitions *all)

@@ -291,8 +291,8 @@ static struct world_timers timers_draw(uint64_t dice)
     t.slice_size = one_of(&dice, (const uint32_t[]){0, 0, 1, 3});
     if (run.has_blobs) {
         t.blob_bytes = 4096;
-        t.payloads =
-            (struct payload_conf){.shared_bytes_min = 16000, .waiting_bytes_min = 16000, .piece_bytes = 9000};
+        t.payloads = (struct payload_conf){.shared_bytes_min = 16000, .piece_bytes = 9000};
+        t.stall_ms = 900;
         t.payloads.window_bytes = one_of(&dice, (const uint32_t[]){20000, 60000, 200000, 4 << 20});
         t.payloads.budget_bytes = one_of(&dice, (const uint32_t[]){1, 1, 300000, 128 << 20});
         t.piece_bytes = 32000;

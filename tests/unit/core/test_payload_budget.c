@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Large payloads in tunnels. The node is the edge of its own partition, and the budget is two images. */
+/* The budget of tunnels. The node is the edge of its own partition, and the budget is two images. */
 #include "tests/unit/core/partition_peer.h"
 
 #include "node/core/partition/tunnel/payload_budget.h"
 #include "node/core/partition/tunnel/transfer.h"
+#include "tests/sim/memory_spool.h"
 
-enum { DEVICES = 5, IMAGE_BYTES = 10000, ALL = '*' };
+enum { DEVICES = 5, IMAGE_BYTES = 10000, SMALL_BYTES = 3000, ALL = '*' };
 
 static struct client devices[DEVICES];
+static struct spool_ops spool;
+static uint8_t published;
 
 static void settle_for(uint64_t ms)
 {
@@ -20,13 +23,16 @@ static void settle_for(uint64_t ms)
     }
 }
 
-/* Device n subscribes to the topic 'a' + n, and to ALL. It reads only in image_read(). */
+/* Device n subscribes to the topic 'a' + n, and to ALL. It reads only in device_read(). The spool fails until
+ * spool_repair(). */
 static int devices_setup(void **state)
 {
     char id[] = "d0";
     setup(state);
-    t.b->node->conf.partitions.payloads =
-        (struct payload_conf){IMAGE_BYTES, IMAGE_BYTES, 1000, 2000, 2 * IMAGE_BYTES};
+    t.b->node->conf.partitions.payloads = (struct payload_conf){IMAGE_BYTES, 1000, 2000, 2 * IMAGE_BYTES};
+    spool = (struct spool_ops){.submit = memory_spool_submit, .error = 1};
+    t.b->node->conf.partitions.spool = &spool;
+    published = 0;
     peer_lead();
     t.b->sh->partitions->links[LINK_SELF].member = 2;
     t.b->sh->partitions->led[0]->imports.is_first = false;
@@ -52,23 +58,45 @@ static int devices_teardown(void **state)
     for (struct client *c = devices; c < devices + DEVICES; c++)
         client_lose(c);
     settle_for(3000);
-    assert_int_equal(transfers_bytes(t.b->sh, LINK_SELF), 0);
+    assert_int_equal(payload_budget_figures(t.b->node).used_bytes, 0);
     assert_true(list_is_empty(&t.b->sh->partitions->cached.all));
     return teardown(state);
 }
 
-/* One image to each of these topics. Images differ in one byte, which the hash does not read. */
-static void images_publish(const char *topics)
+/* One message to each of these topics. Byte 100 of the packet numbers them, and the hash does not read it. */
+static void messages_publish(const char *topics, uint32_t payload_n, uint8_t qos)
 {
-    enum { BODY_BYTES = 5 + IMAGE_BYTES };
-    static uint8_t packet[3 + BODY_BYTES] = {
-        PACKET_PUBLISH << 4 | 2, BODY_BYTES % 128 | 128, BODY_BYTES / 128, 0, 1, 0, 0, 1};
+    const uint32_t body_n = (qos ? 5 : 3) + payload_n;
+    uint8_t packet[8 + IMAGE_BYTES] = {(uint8_t)(PACKET_PUBLISH << 4 | qos << 1),
+                                       (uint8_t)(body_n % 128 | 128),
+                                       (uint8_t)(body_n / 128),
+                                       0,
+                                       1,
+                                       0,
+                                       0,
+                                       1};
     for (; *topics; topics++) {
         packet[5] = (uint8_t)*topics;
-        packet[100]++;
-        PEER_SEND(packet, TUNNEL, .packet = bytes_of(packet, sizeof packet));
-        settle_for(WHEEL_TICK_MS);
+        packet[100] = ++published;
+        PEER_SEND(packet, TUNNEL, .packet = bytes_of(packet, 3 + body_n));
+        settle_for(qos ? WHEEL_TICK_MS : 0);
     }
+}
+
+static void images_publish(const char *topics)
+{
+    messages_publish(topics, IMAGE_BYTES, 1);
+}
+
+static void spool_repair(void)
+{
+    spool.error = 0;
+    settle_for(6 * PAYLOAD_STALL_MS);
+}
+
+static const struct sendq *queue_of(const struct client *c)
+{
+    return session_find_in(t.b->sh, t.b->sh->partitions->led[0], session_id(c->conn.session))->q;
 }
 
 /* The devices that have an image to read. */
@@ -80,10 +108,29 @@ static const char *holders(void)
     return text;
 }
 
-static void image_read(struct client *c, uint64_t bytes_left)
+/* Reads all of the output, and returns the numbers of its messages as digits. */
+static const char *device_read(struct client *c)
 {
-    outbuf_consume(&c->conn.out, shard_outpool(t.b->sh), outbuf_bytes(&c->conn.out) - bytes_left);
+    static char numbers[16];
+    struct buffer all = {0};
+    struct iovec iov[2];
+    struct frame f;
+    while (outbuf_iov(&c->conn.out, iov, 2)) {
+        buffer_put(&all, bytes_of(iov->iov_base, iov->iov_len));
+        outbuf_consume(&c->conn.out, shard_outpool(t.b->sh), iov->iov_len);
+    }
+    memset(numbers, 0, sizeof numbers);
+    for (size_t at = 0; at < all.n; at += f.header_n + f.body_n) {
+        assert_int_equal(frame_peek(all.p + at, all.n - at, &f), FRAME_OK);
+        if (f.first >> 4 == PACKET_PUBLISH)
+            numbers[strlen(numbers)] = (char)('0' + all.p[at + 100]);
+    }
+    buffer_fini(&all);
+    c->conn.write_blocked = 0;
+    conn_on_writable(&c->conn);
+    c->conn.write_blocked = 1;
     settle_for(WHEEL_TICK_MS);
+    return numbers;
 }
 
 static void devices_share_one_copy(void **state)
@@ -101,39 +148,87 @@ static void images_beyond_the_budget_wait_on_disk_for_their_turns(void **state)
     (void)state;
     images_publish("abedc");
     assert_string_equal(holders(), "ab---");
-    const struct sendq *q =
-        session_find_in(t.b->sh, t.b->sh->partitions->led[0], session_id(devices[4].conn.session))->q;
+    const struct sendq *q = queue_of(&devices[4]);
     assert_int_equal(q->queued, 1);
-    assert_null(sendq_find(q, q->sent));
-    image_read(&devices[0], 0);
+    assert_null(sendq_find(q, q->sent)->msg);
+    device_read(&devices[0]);
     assert_string_equal(holders(), "-b--e");
-    image_read(&devices[4], 0);
+    assert_string_equal(device_read(&devices[4]), "3");
     assert_string_equal(holders(), "-b-d-");
 }
 
-static void a_quick_device_passes_those_that_wait(void **state)
+static void devices_that_wait_for_one_image_take_one_turn(void **state)
 {
     (void)state;
-    images_publish("e");
-    image_read(&devices[4], 0);
-    images_publish("abcee");
-    assert_string_equal(holders(), "ab--e");
-    assert_int_equal(devices[4].conn.out.seg_bytes, IMAGE_BYTES);
-    image_read(&devices[4], 0);
-    assert_string_equal(holders(), "ab--e");
+    images_publish("ab*");
+    assert_string_equal(holders(), "ab---");
+    device_read(&devices[0]);
+    assert_string_equal(holders(), "abcde");
 }
 
-static void a_device_that_reads_nothing_is_closed_only_while_others_wait(void **state)
+static void devices_that_read_nothing_stay_connected_and_hold_up_nobody(void **state)
+{
+    (void)state;
+    images_publish("abcde");
+    settle_for(PAYLOAD_OVERDUE_MS);
+    assert_string_equal(holders(), "ab---");
+    assert_int_equal(payload_budget_figures(t.b->node).waits, 3);
+    assert_int_not_equal(payload_budget_figures(t.b->node).overdue_ms, 0);
+    spool_repair();
+    assert_string_equal(device_read(&devices[4]), "5");
+    assert_int_equal(payload_budget_figures(t.b->node).used_bytes, 0);
+    assert_string_equal(device_read(&devices[0]), "1");
+    assert_int_equal(devices[1].conn.state, CONN_EDGE);
+}
+
+static void stalled_devices_get_half_of_the_budget_at_most(void **state)
 {
     (void)state;
     images_publish("ab");
-    settle_for(PAYLOAD_RECLAIM_MS + 1000);
-    images_publish("c");
-    image_read(&devices[1], IMAGE_BYTES / 2);
-    assert_int_equal(devices[0].conn.state, CONN_EDGE);
-    settle_for(PAYLOAD_RECLAIM_MS);
-    assert_int_equal(devices[0].conn.state, CONN_CLOSING);
-    assert_int_equal(devices[1].conn.state, CONN_EDGE);
+    spool_repair();
+    images_publish("abab");
+    assert_int_equal(payload_budget_figures(t.b->node).used_bytes, IMAGE_BYTES);
+    assert_string_equal(device_read(&devices[1]), "2");
+    assert_string_equal(device_read(&devices[1]), "4");
+}
+
+static void an_image_in_flight_leaves_the_queue_and_is_sent_again(void **state)
+{
+    (void)state;
+    char id[3] = "";
+    images_publish("a");
+    settle_for(1000);
+    const struct sendq *q = queue_of(devices);
+    assert_null(sendq_find(q, sendq_low(q))->msg);
+    memcpy(id, session_id(devices->conn.session).p, 2);
+    client_lose(devices);
+    settle_for(1000);
+    client_open(t.b, devices, &(struct connect_how){.id = id, .version = V311});
+    settle_for(1000);
+    assert_string_equal(device_read(devices), "1");
+}
+
+static void small_messages_beyond_the_budget_wait_for_their_own_device(void **state)
+{
+    (void)state;
+    messages_publish("aaaaaab", SMALL_BYTES, 1);
+    assert_int_equal(queue_of(devices)->queued, 3);
+    assert_string_equal(device_read(&devices[1]), "7");
+    spool_repair();
+    assert_int_equal(payload_budget_figures(t.b->node).used_bytes, 0);
+    assert_null(devices->conn.out.buf);
+    assert_string_equal(device_read(devices), "123");
+    assert_string_equal(device_read(devices), "456");
+}
+
+static void qos0_is_dropped_beyond_twice_the_budget(void **state)
+{
+    (void)state;
+    messages_publish("abcde", IMAGE_BYTES, 0);
+    assert_string_equal(holders(), "abcd-");
+    assert_int_equal(t.b->sh->counters.v[C_DROPPED_SLOW_READER], 1);
+    messages_publish("eeeeeeeeeeeee", SMALL_BYTES, 0); /* eleven make 32 KiB */
+    assert_int_equal(t.b->sh->counters.v[C_DROPPED_SLOW_READER], 3);
 }
 
 #define DEVICES_TEST(name) cmocka_unit_test_setup_teardown(name, devices_setup, devices_teardown)
@@ -143,8 +238,12 @@ int main(void)
     const struct CMUnitTest tests[] = {
         DEVICES_TEST(devices_share_one_copy),
         DEVICES_TEST(images_beyond_the_budget_wait_on_disk_for_their_turns),
-        DEVICES_TEST(a_quick_device_passes_those_that_wait),
-        DEVICES_TEST(a_device_that_reads_nothing_is_closed_only_while_others_wait),
+        DEVICES_TEST(devices_that_wait_for_one_image_take_one_turn),
+        DEVICES_TEST(devices_that_read_nothing_stay_connected_and_hold_up_nobody),
+        DEVICES_TEST(stalled_devices_get_half_of_the_budget_at_most),
+        DEVICES_TEST(an_image_in_flight_leaves_the_queue_and_is_sent_again),
+        DEVICES_TEST(small_messages_beyond_the_budget_wait_for_their_own_device),
+        DEVICES_TEST(qos0_is_dropped_beyond_twice_the_budget),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

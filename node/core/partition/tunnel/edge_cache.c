@@ -97,18 +97,3 @@ void edge_cache_report(struct shard *sh, uint32_t checks_max)
     }
     list_splice(&sh->partitions->cached_in_use, &held);
 }
-
-void edge_cache_on_reclaim(struct shard *sh, const struct shard_message *m)
-{
-    list_each_safe (l, &sh->partitions->edges.all) {
-        struct edge *e = container_of(l, struct edge, end.link);
-        struct conn *c = e->conn;
-        if (!c || e->state != EDGE_OPEN || e->end.peer != m->peer || e->leader_shard != m->from + 1)
-            continue;
-        const uint16_t before = e->progress;
-        const bool holds = c->write_blocked && c->out.seg_bytes;
-        e->progress = holds ? (uint16_t)(1 + (c->send_bytes - outbuf_bytes(&c->out)) % UINT16_MAX) : 0;
-        if (holds && e->progress == before)
-            conn_close(c, RC_QUOTA_EXCEEDED, NULL, CONN_END_TRANSPORT);
-    }
-}

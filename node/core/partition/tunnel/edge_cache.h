@@ -10,9 +10,6 @@ enum { CACHE_CHECKS_A_TURN = 32 };
 
 void edge_cache_on_piece(struct shard *sh, const struct shard_message *m);
 void edge_cache_on_drop(struct shard *sh, const struct shard_message *m);
-/* Closes the sender's connections that hold a large payload, and have read nothing since its last
- * MESSAGE_RECLAIM. Their messages stay in their sessions. */
-void edge_cache_on_reclaim(struct shard *sh, const struct shard_message *m);
 /* Drops what has come over a link; LINKS: over any. */
 void edge_cache_clear(struct shard *sh, uint32_t peer);
 

@@ -229,7 +229,6 @@ void edge_on_shared_publish(struct shard *sh, const struct shard_message *m)
     if (!owner && e->conn)
         conn_close(e->conn, RC_SERVER_BUSY, NULL, CONN_END_CUT_OFF);
     e->proxy->has_granted |= head->has_granted;
-    e->leader_shard = (uint8_t)(m->from + 1);
     on_leader_publish(e, packet, cursor_of(bytes_of(packet.p + f.header_n, packet.n - f.header_n)), &ids,
                       owner);
     buffer_fini(&ids);

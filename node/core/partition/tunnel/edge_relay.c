@@ -9,6 +9,7 @@
 #include "node/core/conn_i.h"
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/partition/tunnel/edge_set.h"
+#include "node/core/partition/tunnel/edge_spool.h"
 #include "node/core/partition/tunnel/hello.h"
 #include "node/core/session/blob_format.h"
 #include "node/core/shard_i.h"
@@ -44,14 +45,25 @@ void edge_relay_fini(struct edge *e)
     pidset_free(e->open);
 }
 
+/* The leader gets credit only for bytes that have left the connection's output. */
+static void edge_credit_give(struct edge *e)
+{
+    const uint64_t unwritten = e->conn ? outbuf_bytes(&e->conn->out) : 0;
+    if (e->consumed >= unwritten + EDGE_CREDIT_BYTES) {
+        SEND(e->shard, &e->end, edge_credit, .bytes = e->consumed - unwritten);
+        e->consumed = (uint32_t)unwritten;
+    }
+    if (e->conn)
+        e->conn->out_waits = e->consumed >= EDGE_CREDIT_BYTES;
+}
+
 void edge_pace(struct edge *e)
 {
     struct conn *c = e->conn;
-    if (e->end.id && e->consumed >= TUNNEL_CREDIT_BYTES &&
-        (!c || (!c->write_blocked && !edge_has_waiting(e)))) {
-        SEND(e->shard, &e->end, edge_credit, .bytes = e->consumed);
-        e->consumed = 0;
-    }
+    if (e->end.id && e->consumed >= EDGE_CREDIT_BYTES && (!c || (!c->write_blocked && !edge_has_waiting(e))))
+        edge_credit_give(e);
+    else if (c)
+        c->out_waits = 0;
     const bool is_paused = e->shard->partitions->leaders[e->partition].paused_until_ms;
     bool is_full = is_paused || e->state != EDGE_OPEN || e->kept_bytes > TUNNEL_WINDOW_BYTES ||
                    (e->end.id && e->credit <= 0);
@@ -340,6 +352,8 @@ void edge_hand_over(struct edge *e)
          .subscribes = e->had_old_leader ? buffer_bytes(&e->subscribes) : bytes_str(""));
     free((void *)(uintptr_t)hello.p);
     buffer_fini(&ids);
+    if (e->conn && e->conn->write_blocked) /* no leader's budget counts the output of an earlier tunnel */
+        edge_spool_add(e->shard, &(struct shard_message){.id = e->end.id, .peer = e->end.peer});
     list_each_safe (l, &e->kept) {
         struct kept *k = container_of(l, struct kept, link);
         kept_send(e, k);

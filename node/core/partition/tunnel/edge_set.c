@@ -5,6 +5,7 @@
 #include "node/core/partition/slices.h"
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/partition/tunnel/edge_cache.h"
+#include "node/core/partition/tunnel/edge_spool.h"
 
 enum { WINDOWS_A_SLICE = 8 /* a leader takes the windows of several shards in one turn */ };
 
@@ -29,6 +30,7 @@ void edges_fini(struct shard *sh)
         list_each_safe (l, &set->unvisited)
             edge_free(container_of(l, struct edge, set_link));
     }
+    edge_spool_fini(sh);
     edge_cache_clear(sh, LINKS);
     endpoints_fini(&sh->partitions->cached);
 }
@@ -172,6 +174,7 @@ void edges_tick(struct shard *sh)
 {
     int32_t work = slice_size(sh);
     urgent_each(sh, edge_tick);
+    edge_spool_tick(sh);
     edge_cache_report(sh, UINT32_MAX);
     for (uint32_t i = 0; i < sh->node->conf.partitions.count; i++) {
         const struct edge_set *set = &sh->partitions->edge_sets[i];

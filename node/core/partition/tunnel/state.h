@@ -13,6 +13,8 @@ struct tunnel_payloads;
 
 /* Bytes that either end of a tunnel may send before the other one has given credit for them. */
 enum { TUNNEL_WINDOW_BYTES = 256 << 10, TUNNEL_CREDIT_BYTES = TUNNEL_WINDOW_BYTES / 4 };
+/* An edge gives credit as soon as it has written so much, because the leader's budget counts the rest. */
+enum { EDGE_CREDIT_BYTES = 8 << 10 };
 
 enum { CONNACK_WAIT_MS = 5000 /* for which an edge waits for the leader */ };
 
@@ -55,10 +57,8 @@ struct edge {
     bool needs_attrs;    /* see listener_needs_attrs() */
     bool was_opened;     /* a leader may have acted on the CONNECT */
     uint8_t partition;
-    uint8_t state;        /* enum edge_state */
-    uint8_t conn_end;     /* enum conn_end, once conn is NULL */
-    uint8_t leader_shard; /* that has sent the last shared payload, plus 1; 0: none has */
-    uint16_t progress;    /* a digest of how much the client had read at the last MESSAGE_RECLAIM; 0: all */
+    uint8_t state;    /* enum edge_state */
+    uint8_t conn_end; /* enum conn_end, once conn is NULL */
 };
 
 /* The leader's end of a tunnel: a connection without a socket. */

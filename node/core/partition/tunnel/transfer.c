@@ -4,12 +4,12 @@
 #include <stdlib.h>
 
 #include "node/core/shard_i.h"
+#include "node/kit/memory_budget.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 
 enum {
     TRANSFER_IDLE_MS = 2000, /* the next slice of a broadcast finds the payload still there */
-    TRANSFER_QUICK_MS = 1000,
     TRANSFER_SAMPLES = 16,
     TRANSFER_SAMPLE_BYTES = 64,
     TRANSFER_COMPARISONS_MAX = 4,
@@ -28,7 +28,7 @@ uint64_t transfers_bytes(const struct shard *sh, uint32_t peer)
 uint64_t transfers_budget(const struct shard *sh)
 {
     const uint64_t nodes = 1 + (uint64_t)__builtin_popcountll(peers_get(&sh->node->peers.live));
-    return sh->node->conf.partitions.payloads.budget_bytes / nodes;
+    return memory_budget(sh->node->conf.partitions.payloads.budget_bytes) / nodes;
 }
 
 uint64_t transfers_window(const struct shard *sh)
@@ -102,20 +102,18 @@ void transfers_trim(struct shard *sh, uint32_t peer)
     }
 }
 
-uint64_t transfers_on_written(struct shard *sh, const struct shard_message *m)
+void transfers_on_written(struct shard *sh, const struct shard_message *m)
 {
     struct endpoint *end = endpoint_find(&sh->partitions->transfers->all, m);
     if (!end)
-        return 0;
+        return;
     struct transfer *x = container_of(end, struct transfer, end);
     if (m->payload_written.is_missing) {
         transfer_end(sh, x);
-        return 0;
+        return;
     }
-    const uint64_t quick = sh->now_ms < x->used_ms + TRANSFER_QUICK_MS ? x->first_tunnel : 0;
     x->refs_written = m->payload_written.refs;
     transfer_settle(sh, x);
-    return quick;
 }
 
 void transfers_on_break(struct shard *sh, uint32_t peer)
@@ -138,6 +136,7 @@ void transfers_init(struct shard *sh)
         list_init(&k->sending);
         list_init(&k->idle);
         list_init(&k->waiting);
+        list_init(&k->unread);
     }
 }
 
@@ -154,7 +153,7 @@ void transfers_fini(struct shard *sh)
 /* ---- references ---- */
 
 /* The hash reads only samples, because each client of a broadcast looks its payload up. */
-static uint32_t transfer_hash(const struct shard *sh, const struct endpoint *tunnel, struct bytes payload)
+uint32_t transfer_hash(const struct shard *sh, const struct endpoint *tunnel, struct bytes payload)
 {
     uint64_t hash =
         hash_u64((uint64_t)payload.n << 16 | (uint64_t)tunnel->peer << 8 | tunnel->to, sh->node->conf.seed);
@@ -185,8 +184,7 @@ static struct transfer *transfer_new(struct shard *sh, const struct endpoint *tu
 {
     struct transfers *all = sh->partitions->transfers;
     struct transfer *x = mem_alloc(sizeof *x);
-    *x = (struct transfer){
-        .first_tunnel = tunnel->id, .used_ms = sh->now_ms, .hash = transfer_hash(sh, tunnel, payload)};
+    *x = (struct transfer){.hash = transfer_hash(sh, tunnel, payload)};
     list_init(&x->link);
     list_init(&x->refs);
     endpoint_connect(sh, &all->all, &x->end, tunnel->peer, tunnel->to);

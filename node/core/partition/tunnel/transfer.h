@@ -16,7 +16,6 @@ struct transfer {
     struct list link;    /* in its link's `sending` or `idle`, or in neither */
     struct list refs;    /* struct transfer_ref */
     struct msg *msg;
-    uint64_t first_tunnel; /* its id */
     uint64_t used_ms;
     uint64_t refs_sent, refs_written;
     uint32_t sent_bytes;
@@ -33,10 +32,9 @@ struct transfer_ref {
 
 /* A shard's transfers over one link. */
 struct transfer_link {
-    struct list sending, idle; /* `idle` has the oldest first */
-    struct list waiting;       /* tunnels, see payload_budget.h */
+    struct list sending, idle;   /* `idle` has the oldest first */
+    struct list waiting, unread; /* tunnels, see payload_budget.h */
     uint64_t bytes, unacked_bytes;
-    uint64_t reclaim_ms; /* before then no MESSAGE_RECLAIM is sent */
 };
 
 struct transfers {
@@ -49,8 +47,7 @@ void transfers_init(struct shard *sh);
 void transfers_fini(struct shard *sh);
 void transfers_on_break(struct shard *sh, uint32_t peer);
 void transfers_on_credit(struct shard *sh, const struct shard_message *m);
-/* MESSAGE_PAYLOAD_WRITTEN. Returns the id of a tunnel whose client has read the payload quickly, or 0. */
-uint64_t transfers_on_written(struct shard *sh, const struct shard_message *m);
+void transfers_on_written(struct shard *sh, const struct shard_message *m);
 /* Ends the idle transfers that are old, or whose bytes are needed. */
 void transfers_trim(struct shard *sh, uint32_t peer);
 
@@ -60,6 +57,8 @@ uint64_t transfers_budget(const struct shard *sh);
 /* How many bytes of pieces a shard may have unacknowledged on a link. */
 uint64_t transfers_window(const struct shard *sh);
 
+/* Tunnels that could share a transfer of this payload get the same hash. */
+uint32_t transfer_hash(const struct shard *sh, const struct endpoint *tunnel, struct bytes payload);
 /* The transfer of this payload to the other end of a tunnel, or NULL. */
 struct transfer *transfer_find(struct shard *sh, const struct endpoint *tunnel, struct bytes payload);
 /* Refers to the transfer of m's payload, which is made if there is none. ref->conn is set. */

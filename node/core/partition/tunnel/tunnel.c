@@ -13,6 +13,7 @@
 #include "node/core/partition/slices.h"
 #include "node/core/partition/tunnel/hello.h"
 #include "node/core/partition/tunnel/tunnel_blob.h"
+#include "node/core/partition/tunnel/payload_budget.h"
 #include "node/core/partition/tunnel/tunnel_out.h"
 #include "node/core/partition/stream/sender.h"
 #include "node/core/roam/leader_notice.h"
@@ -399,7 +400,7 @@ void tunnel_on_message(struct shard *sh, const struct shard_message *m)
     } else if (m->kind == MESSAGE_EDGE_RESET) {
         tunnel_break(t);
     } else if (m->kind == MESSAGE_EDGE_CREDIT) {
-        t->credit += (uint32_t)m->edge_credit.bytes;
+        payload_budget_on_credit(t, (uint32_t)m->edge_credit.bytes);
         conn_mark_dirty(&t->conn);
     } else if (m->kind == MESSAGE_SYNCED) {
         t->syncs -= t->syncs > 0;

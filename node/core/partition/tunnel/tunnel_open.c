@@ -15,6 +15,7 @@
 #include "node/core/retain/retained.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/queue_disk.h"
+#include "node/core/memory/queue_memory.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
@@ -39,6 +40,7 @@ static void slot_hand_over(struct session *s, bool is_open)
         slot->qos = 1;
     if (slot->state != SLOT_RELEASED)
         slot->state = SLOT_SENT;
+    queue_unload(s, seq, seq + 1);
 }
 
 static void queue_hand_over(struct session *s, const struct message_reopen *h)

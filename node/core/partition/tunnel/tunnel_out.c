@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/uio.h>
 
+#include "node/core/partition/tunnel/payload_budget.h"
 #include "node/core/partition/tunnel/transfer.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
@@ -34,6 +35,7 @@ struct tunnel_payloads *tunnel_payloads_get(struct tunnel *t)
         t->payloads->tunnel = t;
         list_init(&t->payloads->publishes);
         list_init(&t->payloads->wait_link);
+        list_init(&t->payloads->unread_link);
     }
     return t->payloads;
 }
@@ -51,7 +53,7 @@ void tunnel_payloads_free(struct tunnel *t)
         return;
     list_each_safe (l, &t->payloads->publishes)
         shared_publish_free(container_of(l, struct shared_publish, link));
-    list_del(&t->payloads->wait_link);
+    payload_budget_leave(t);
     free(t->payloads);
     t->payloads = NULL;
 }
@@ -86,8 +88,8 @@ void tunnel_share(struct tunnel *t, struct msg *m, uint32_t packet_n, unsigned q
     transfer_ref_init(&p->ref, &t->end, m, qos);
     list_push(&all->publishes, &p->link);
     all->listed_bytes = outbuf_bytes(&t->conn.out);
-    if (m->payload_n >= t->conn.shard->node->conf.partitions.payloads.waiting_bytes_min)
-        all->has_turn = all->is_quick = false;
+    all->exempt_bytes += m->payload_n;
+    all->has_turn = false;
 }
 
 /* Moves the first n bytes of the output into the end of a message. */

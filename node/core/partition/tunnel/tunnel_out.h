@@ -7,13 +7,20 @@
 
 #include "node/core/partition/tunnel/state.h"
 
-/* A tunnel has this state from its first large payload on. */
+/* A tunnel has this state while it has much output that is unread, or waits for the budget. */
 struct tunnel_payloads {
     struct tunnel *tunnel;
     struct list publishes; /* with a reference, in the order of the output */
     uint64_t listed_bytes; /* of the output, up to the end of the last of them */
-    struct list wait_link; /* see payload_budget.h, also for the next two */
-    bool has_turn, is_quick;
+    /* The rest is for payload_budget.h. */
+    struct list wait_link, unread_link; /* in the lists of its transfer_link, which have the oldest first */
+    uint64_t waiting_ms, unread_ms;     /* since when it is in them */
+    uint64_t exempt_bytes;              /* of the unread output: shared payloads, and what is spooled */
+    uint64_t charged_bytes;             /* its part of node.copied_bytes */
+    uint64_t spooling_bytes;            /* copies that the edge was asked to spool */
+    uint32_t awaited_hash;              /* transfer_hash() of the payload that waits for a turn */
+    bool has_turn, awaits_credit;
+    bool is_stalled; /* the edge was asked so, and has given no credit since */
 };
 
 struct tunnel_payloads *tunnel_payloads_get(struct tunnel *t);
