@@ -24,7 +24,7 @@ from world import Node
 TLS_PORT = 8883     # at HAProxy, TLS_PORT + N leads to node N alone
 WORKERS, DELAY_SECONDS = 4, 0.002
 WAIT_SECONDS_MAX, POLL_SECONDS = 180, 0.5
-BACK_END = "back-end"
+BACK_END, GATEWAY, FIRMWARE = "back-end", "gateway", "firmware"
 REPORTS, STATES, COMMANDS = "reports/", "states/", "commands/"      # each followed by a device's name
 ACL = f"""\
 allow all publish {REPORTS}${{username}}
@@ -33,10 +33,11 @@ allow all subscribe {COMMANDS}${{username}}
 allow user {BACK_END} subscribe {REPORTS}#
 allow user {BACK_END} subscribe {STATES}#
 allow user {BACK_END} publish {COMMANDS}#
+allow user {BACK_END} publish {FIRMWARE}
+allow user {GATEWAY} subscribe {FIRMWARE}
 """
 HAPROXY = f"""\
 global
-    maxconn 400
     nbthread 1
 defaults
     mode tcp
@@ -104,7 +105,7 @@ async def heap_bytes(node: Node) -> int:
 class Datacenter:
     def __init__(self, folder: str, program: str, users: list[str], delay_seconds: float = DELAY_SECONDS, disk_mb: int = 0) -> None:
         """delay_seconds: from one node to another, each way. disk_mb: each node has a disk of this size in memory."""
-        self.folder, self.users, self.ca_file = folder, [*users, BACK_END], os.path.join(folder, "certs", "ca.pem")
+        self.folder, self.users, self.ca_file = folder, [*users, BACK_END, GATEWAY], os.path.join(folder, "certs", "ca.pem")
         world.run(os.path.join(world.ROOT, "deploy", "make-certs"), os.path.join(folder, "certs"), HUB)
         self.tls = ssl.create_default_context(cafile=self.ca_file)
         self.world = world.World(folder, program, disk_mb=disk_mb)
@@ -119,7 +120,7 @@ class Datacenter:
         node.start()
         await require(silent)
 
-    async def set_up(self) -> None:
+    async def set_up(self, gateways: int = 0) -> None:
         first, *others = self.nodes
         await self._install(first, {
             "authentication.password_file": write(self.folder, "users", "".join(f"{user}:{hashed(PASSWORD)}\n" for user in self.users)),
@@ -133,7 +134,7 @@ class Datacenter:
         servers = {node.number: f"    server n{node.number} {node.address}:{TLS_PORT} send-proxy-v2" for node in self.nodes}
         balanced = "".join(f"{server} check port {HTTP_PORT} on-marked-down shutdown-sessions\n" for server in servers.values())
         direct = "".join(f"listen n{number}\n    bind {HUB}:{TLS_PORT + number}\n{server}\n" for number, server in servers.items())
-        spawn(self.folder, "haproxy", "-db", "-f", write(self.folder, "haproxy.cfg", HAPROXY + balanced + direct))
+        spawn(self.folder, "haproxy", "-db", "-n", str(400 + 2 * gateways), "-f", write(self.folder, "haproxy.cfg", HAPROXY + balanced + direct))
 
     async def join(self, node: Node, member: Node) -> None:
         """Starts an empty node. It gets its listener, users and ACL from the cluster, so it serves no device before it is a member."""

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One day of a fleet: a rolling upgrade and then the faults of a seed, each under traffic and followed by all checks.
+"""One day of a fleet: a rolling upgrade, the faults of a seed and a firmware update, each under traffic and followed by all checks.
 No check depends on speed: the day waits for conditions, and a slow machine only gets fewer messages."""
 import asyncio
 import json
@@ -7,6 +7,7 @@ import random
 import time
 from dataclasses import dataclass
 
+import firmware
 import verdicts
 from client import Plan
 from commander import Commander
@@ -89,6 +90,16 @@ class Day:
         fleet.rate = RATE
         await asyncio.gather(self.fail(step.fault, victim, self.dice.uniform(1, 3)), self.full_hour(self.dice.uniform(0, 6)),
                              *([self.absence()] if step.is_back_end_away else []))
+        await self.check()
+
+    async def update_firmware(self, gateways: int) -> None:
+        """The cap on memory stays, so this is the last step."""
+        await require(self.site.unbalanced)
+        self.say(f"firmware for {gateways} gateways")
+        for node in self.site.nodes:
+            firmware.cap_memory(node)
+        self.fleet.rate = RATE
+        self.note(await firmware.roll_out(gateways, self.site.tls, self.ledger))
         await self.check()
 
     async def spread(self) -> None:
@@ -184,8 +195,8 @@ class Day:
             return found or await wrong_now()
         return await remaining(wrong, STUCK_SECONDS_MAX, self.progress)
 
-    async def live(self, upgrade_to: str | None, steps: list[Step]) -> None:
-        await self.site.set_up()
+    async def live(self, upgrade_to: str | None, steps: list[Step], gateways: int) -> None:
+        await self.site.set_up(gateways)
         async with asyncio.TaskGroup() as group:
             helpers = [group.create_task(helper) for helper in (self.commander.live(self.site.ca_file), *map(self.watch, self.site.nodes))]
             await self.fleet.start()
@@ -193,17 +204,19 @@ class Day:
                 await self.upgrade(upgrade_to)
             for step in steps:
                 await self.take(step)
+            if gateways:
+                await self.update_firmware(gateways)
             for helper in helpers:
                 helper.cancel()
-        self.note(verdicts.large_heaps(self.peak_bytes, len(NAMES)))
+        self.note(verdicts.large_heaps(self.peak_bytes, len(NAMES) + gateways))
 
 
-async def run(folder: str, program: str, release: str | None, seed: int, steps: list[Step]) -> bool:
+async def run(folder: str, program: str, release: str | None, seed: int, steps: list[Step], gateways: int) -> bool:
     """Whether all was right. With a release, the day begins with that program. Prints what happens, and a summary as the last line."""
     day = Day(folder, release or program, seed)
     asyncio.get_running_loop().set_exception_handler(lambda _, context: day.note([f"{context['message']}: {context.get('exception')!r}"]))
     try:
-        await day.live(program if release else None, steps)
+        await day.live(program if release else None, steps, gateways)
     except* OSError as group:
         day.note([str(error) for error in group.exceptions])
     counts = ", ".join(f"{count} {name}" for name, count in sorted(day.ledger.counts.items()))
