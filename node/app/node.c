@@ -28,7 +28,7 @@
 #include "node/io/access/authz.h"
 #include "node/io/devices/registry.h"
 #include "node/io/history_thread.h"
-#include "node/io/spool.h"
+#include "node/io/memory/spool.h"
 #include "node/io/io.h"
 #include "node/io/traces.h"
 #include "node/core/access/bans_change.h"

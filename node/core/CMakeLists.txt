@@ -136,6 +136,7 @@ covey_library(NAME node_core SOURCES
   partition/tunnel/tunnel_blob.c
   partition/tunnel/tunnel_open.c
   partition/tunnel/tunnel_out.c
+  partition/tunnel/tunnel_unread.c
   partition/tunnel/transfer.c
   partition/tunnel/payload_budget.c
   partition/tunnel/edge_cache.c

@@ -3,7 +3,7 @@
 
 #include "node/core/conn_i.h"
 #include "node/core/memory/pressure.h"
-#include "node/core/partition/tunnel/payload_budget.h"
+#include "node/core/partition/tunnel/tunnel_unread.h"
 #include "node/core/partition/tunnel/tunnel_out.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
@@ -242,7 +242,7 @@ static bool publish_own(struct shard *sh, struct conn *c, struct publication *p,
     if (is_shared && m)
         tunnel_share(tunnel_of(c), m, size, how->qos);
     if (tunnel_unread_bytes(tunnel_of(c)) >= EDGE_CREDIT_BYTES)
-        payload_budget_charge(tunnel_of(c));
+        tunnel_unread_charge(tunnel_of(c));
     count_for_conn(sh, c, p, size, how);
     sh->partitions->traffic[tunnel_of(c)->end.peer].sent++;
     return true;

@@ -39,6 +39,7 @@ covey_library(NAME node_io
     listener.c
   listener_set.c
     memory/memory_gauge.c
+    memory/spool.c
     memory/uploads.c
     own_name.c
     access/jwks.c
@@ -46,7 +47,6 @@ covey_library(NAME node_io
     proxy_header.c
     reload.c
     access/remember.c
-    spool.c
     sources/connection_pool.c
     sources/driver.c
     sources/failed_queries.c

@@ -45,7 +45,7 @@ enum { RPC_VERSION = COVEY_RPC_VERSION, RPC_VERSION_MIN = COVEY_RPC_VERSION_MIN 
 #define RPC_FEATURE_STORED_REPLAYS    (1ull << 25) /* stores which retained messages a session still gets */
 #define RPC_FEATURE_VERIFIERS         (1ull << 26) /* the shard message VERIFY */
 #define RPC_FEATURE_OWNER_KINDS       (1ull << 27) /* tells tenants and histories from clients with such ids */
-#define RPC_FEATURE_SHARED_PAYLOADS   (1ull << 30) /* SHARED_PUBLISH to SPOOL between shards */
+#define RPC_FEATURE_SHARED_PAYLOADS   (1ull << 30) /* SHARED_PUBLISH to SPOOL, and SPOOLED */
 #define RPC_FEATURE_BLOB_PARTS        (1ull << 31) /* the shard messages BLOB_PART to PACKET_PART */
 #define RPC_FEATURES                                                                                        \
     (RPC_VERSION >= 2 ? RPC_FEATURE_RETAINED_DIGESTS | RPC_FEATURE_ADMIN | RPC_FEATURE_BANS |               \

@@ -199,11 +199,6 @@ CODEC payload_written_codec(struct codec *c, struct message_payload_written *m)
     number_u64(c, &m->refs);
 }
 
-CODEC spool_codec(struct codec *c, struct message_spool *m)
-{
-    code_flag(c, 1, &m->is_done);
-}
-
 CODEC close_codec(struct codec *c, struct message_close *m)
 {
     code_u8(c, &m->reason);

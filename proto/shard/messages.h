@@ -218,10 +218,7 @@ struct message_payload_written {
     uint64_t refs;   /* how many MESSAGE_SHARED_PUBLISH have named it so far */
 };
 
-/* The id names a tunnel. The leader asks the edge to move that client's output to disk. */
-struct message_spool {
-    bool is_done; /* this is the edge's answer */
-};
+/* MESSAGE_SPOOL asks an edge to move the output of a tunnel to disk, and MESSAGE_SPOOLED answers it. */
 
 /* ---- imports of local sessions ---- */
 
@@ -393,10 +390,11 @@ struct message_history_page {
     X(57, PAYLOAD_CREDIT, payload_credit, credit)            \
     X(58, PAYLOAD_WRITTEN, payload_written, payload_written) \
     X(59, PAYLOAD_DROP, payload_drop, empty)                 \
-    X(60, SPOOL, spool, spool)                               \
+    X(60, SPOOL, spool, empty)                               \
     X(61, BLOB_PART, blob_part, blob_part)                   \
     X(62, BLOB_ACK, blob_ack, blob_ack)                      \
-    X(63, PACKET_PART, packet_part, packet_part)
+    X(63, PACKET_PART, packet_part, packet_part)             \
+    X(64, SPOOLED, spooled, empty)
 
 enum message_kind {
 #define X(number, KIND, name, type) MESSAGE_##KIND = (number),

@@ -26,6 +26,7 @@
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/partition/tunnel/edge_cache.h"
 #include "node/core/partition/tunnel/edge_set.h"
+#include "node/core/partition/tunnel/edge_spool.h"
 #include "node/core/partition/tunnel/payload_budget.h"
 #include "node/core/partition/tunnel/transfer.h"
 #include "node/core/partition/import/flush.h"
@@ -441,7 +442,8 @@ static void (*const handlers[MESSAGE_KINDS])(struct shard *sh, const struct shar
     [MESSAGE_PAYLOAD_CREDIT] = transfers_on_credit,
     [MESSAGE_PAYLOAD_WRITTEN] = payload_budget_on_written,
     [MESSAGE_PAYLOAD_DROP] = edge_cache_on_drop,
-    [MESSAGE_SPOOL] = payload_budget_on_spool,
+    [MESSAGE_SPOOL] = edge_spool_add,
+    [MESSAGE_SPOOLED] = payload_budget_on_spooled,
     [MESSAGE_CLOSE] = edge_on_message,
     [MESSAGE_LEADER_CREDIT] = edge_on_message,
     [MESSAGE_LEADER_RESET] = edge_on_message,

@@ -110,7 +110,8 @@ static void tunnels_pin(void)
     PIN(HEAD("39", "00", "02", "00"), payload_credit, .bytes = 2);
     PIN(HEAD("3a", "01", "02", "00"), payload_written, .is_missing = true, .refs = 2);
     PIN(HEAD("3b", "00", "00", "00"), payload_drop, 0);
-    PIN(HEAD("3c", "01", "00", "00"), spool, .is_done = true);
+    PIN(HEAD("3c", "00", "00", "00"), spool, 0);
+    PIN(HEAD("40", "00", "00", "00"), spooled, 0);
     PIN(HEAD("11", "00", "00", "00"), discarded, 0);
     PIN(HEAD("12", "02", "00", "00"), packets, .has_granted = true);
     PIN(HEAD("12", "01", "02", "01") "61", packets, .has_more_retained = true, .passed = 2, .packets = a);

@@ -118,7 +118,7 @@ static void spool_job_finish(struct shard *sh, struct edge_spool *s)
     for (const struct spool_request *r = s->requests; r < s->requests + s->taken_n; r++) {
         const struct edge *e = spool_request_edge(sh, r);
         if (e && spool_job_apply(&s->job, &e->conn->out) && r->wants_answer && !edge_has_waiting(e))
-            SEND(sh, &e->end, spool, .is_done = true);
+            SEND(sh, &e->end, spooled, 0);
     }
     spool_job_clear(&s->job);
     s->requests_n -= s->taken_n;

@@ -2,10 +2,10 @@
 #include "node/core/partition/tunnel/payload_budget.h"
 
 #include "node/core/clock/own_time.h"
-#include "node/core/partition/tunnel/edge_spool.h"
 #include "node/core/partition/tunnel/spool_ops.h"
 #include "node/core/partition/tunnel/transfer.h"
 #include "node/core/partition/tunnel/tunnel_out.h"
+#include "node/core/partition/tunnel/tunnel_unread.h"
 #include "node/core/publish_out.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
@@ -28,58 +28,6 @@ static struct budget_use budget_use_of(struct shard *sh, uint32_t peer, bool of_
     return (struct budget_use){transfers_bytes(sh, peer), transfers_budget(sh)};
 }
 
-static struct transfer_link *budget_link_of(const struct tunnel *t)
-{
-    return &t->conn.shard->partitions->transfers->links[t->end.peer];
-}
-
-/* An edge of 0.4.0 or older gives its credit late, and has no spool. */
-static bool tunnel_has_budget(const struct tunnel *t)
-{
-    return tunnel_shares(t, UINT32_MAX);
-}
-
-/* ---- counting copies ---- */
-
-static uint64_t tunnel_copied_bytes(const struct tunnel *t)
-{
-    const int64_t bytes = tunnel_unread_bytes(t) - (int64_t)t->payloads->exempt_bytes;
-    return bytes > 0 ? (uint64_t)bytes : 0;
-}
-
-static void tunnel_charge_set(struct tunnel *t, uint64_t bytes)
-{
-    if (bytes != t->payloads->charged_bytes)
-        __atomic_add_fetch(&t->conn.shard->node->copied_bytes[t->end.peer],
-                           bytes - t->payloads->charged_bytes, __ATOMIC_RELAXED);
-    t->payloads->charged_bytes = bytes;
-}
-
-static void tunnel_unread_note(struct tunnel *t)
-{
-    t->payloads->unread_ms = t->conn.shard->now_ms;
-    list_del(&t->payloads->unread_link);
-    list_push(&budget_link_of(t)->unread, &t->payloads->unread_link);
-}
-
-/* The charge is rounded down, because the edge may have written the rest without giving credit. */
-void payload_budget_charge(struct tunnel *t)
-{
-    if (!tunnel_has_budget(t))
-        return;
-    const struct tunnel_payloads *own = tunnel_payloads_get(t);
-    tunnel_charge_set(t, tunnel_copied_bytes(t) / EDGE_CREDIT_BYTES * EDGE_CREDIT_BYTES);
-    if (list_is_empty(&own->unread_link) && !own->is_stalled && tunnel_unread_bytes(t) >= EDGE_CREDIT_BYTES)
-        tunnel_unread_note(t);
-}
-
-void payload_budget_leave(struct tunnel *t)
-{
-    tunnel_charge_set(t, 0);
-    list_del(&t->payloads->wait_link);
-    list_del(&t->payloads->unread_link);
-}
-
 /* Credit does not say which bytes it is for. It goes to the exempt ones first, so no copy is overlooked. */
 void payload_budget_on_credit(struct tunnel *t, uint32_t bytes)
 {
@@ -91,7 +39,7 @@ void payload_budget_on_credit(struct tunnel *t, uint32_t bytes)
     own->exempt_bytes -= bytes < own->exempt_bytes ? bytes : own->exempt_bytes;
     own->is_stalled = own->awaits_credit = false;
     list_del(&own->unread_link);
-    payload_budget_charge(t);
+    tunnel_unread_charge(t);
     if (list_is_empty(&own->unread_link) && list_is_empty(&own->wait_link) && !own->listed_bytes)
         tunnel_payloads_free(t);
     if (has_waited)
@@ -231,15 +179,11 @@ static void tunnel_spool_ask(struct tunnel *t)
     }
     t->payloads->is_stalled = true;
     t->payloads->spooling_bytes = tunnel_copied_bytes(t);
-    SEND(c->shard, &t->end, spool, .is_done = false);
+    SEND(c->shard, &t->end, spool, 0);
 }
 
-void payload_budget_on_spool(struct shard *sh, const struct shard_message *m)
+void payload_budget_on_spooled(struct shard *sh, const struct shard_message *m)
 {
-    if (!m->spool.is_done) {
-        edge_spool_add(sh, m);
-        return;
-    }
     struct endpoint *end = endpoint_find(&sh->partitions->tunnels, m);
     struct tunnel_payloads *own = end ? container_of(end, struct tunnel, end)->payloads : NULL;
     if (!own || !own->is_stalled)
@@ -247,7 +191,7 @@ void payload_budget_on_spool(struct shard *sh, const struct shard_message *m)
     own->exempt_bytes += own->spooling_bytes;
     own->spooling_bytes = 0;
     list_del(&own->unread_link);
-    payload_budget_charge(own->tunnel);
+    tunnel_unread_charge(own->tunnel);
 }
 
 static bool budget_is_tight(struct budget_use use)

@@ -19,12 +19,6 @@ struct node;
 
 enum { PAYLOAD_STALL_MS = 500, PAYLOAD_OVERDUE_MS = 10000 };
 
-/* The output that the edge has not reported as written. */
-static inline int64_t tunnel_unread_bytes(const struct tunnel *tunnel)
-{
-    return TUNNEL_WINDOW_BYTES - tunnel->credit + (int64_t)outbuf_bytes(&tunnel->conn.out);
-}
-
 /* The slow paths of the two functions below. */
 bool tunnel_admits(struct conn *c, struct bytes payload);
 bool tunnel_takes_qos0(struct conn *c, struct bytes payload);
@@ -49,12 +43,9 @@ static inline bool payload_budget_takes_qos0(struct conn *c, struct bytes payloa
 /* Whether the next message of a tunnel's queue may be read from disk. */
 bool payload_budget_admits_load(struct conn *c);
 
-/* Counts the tunnel's output, which has grown. */
-void payload_budget_charge(struct tunnel *t);
-void payload_budget_leave(struct tunnel *t);
 void payload_budget_on_credit(struct tunnel *t, uint32_t bytes);
 void payload_budget_on_written(struct shard *sh, const struct shard_message *m);
-void payload_budget_on_spool(struct shard *sh, const struct shard_message *m);
+void payload_budget_on_spooled(struct shard *sh, const struct shard_message *m);
 void payload_budget_tick(struct shard *sh);
 
 struct payload_budget_figures {

@@ -2,7 +2,8 @@
 #ifndef COVEY_CORE_PARTITION_SPOOL_OPS_H
 #define COVEY_CORE_PARTITION_SPOOL_OPS_H
 
-/* What an edge needs of the spool (node/io/spool.h): temporary files with the output of slow clients. */
+/* What an edge needs of the spool (node/io/memory/spool.h): temporary files with the output of slow clients.
+ */
 
 #include "node/kit/outbuf.h"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <sys/uio.h>
 
-#include "node/core/partition/tunnel/payload_budget.h"
+#include "node/core/partition/tunnel/tunnel_unread.h"
 #include "node/core/partition/tunnel/transfer.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
@@ -53,7 +53,7 @@ void tunnel_payloads_free(struct tunnel *t)
         return;
     list_each_safe (l, &t->payloads->publishes)
         shared_publish_free(container_of(l, struct shared_publish, link));
-    payload_budget_leave(t);
+    tunnel_unread_forget(t);
     free(t->payloads);
     t->payloads = NULL;
 }

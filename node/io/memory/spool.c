@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node/io/spool.h"
+#include "node/io/memory/spool.h"
 
 #include <errno.h>
 #include <fcntl.h>
