@@ -33,7 +33,7 @@ static bool listener_starves(struct trial *t, const struct trial_listener *l, st
     for (uint32_t i = 0; i < old.n; i++)
         if (old.p[i] == '/')
             topic_level_next(topic, &at, &level);
-    if (at >= topic.n)
+    if (at >= topic.n || !next.n)
         return false;
     t->name.n = 0;
     uint8_t *moved = buffer_add(&t->name, next.n - 1 + topic.n - at);

@@ -11,14 +11,17 @@
 struct id_census {
     const struct settings *before, *after;
     json_t *counts;
+    uint32_t next; /* the slot at which the next slice begins; 0 after the last one */
 };
 
 /* A fleet may have the prefix of tenants, so only its first ids are named. */
 static void reserved_ids_visit(struct shard *sh, void *arg)
 {
-    enum { NAMED_IDS_MAX = 10 };
-    const struct id_census *census = arg;
-    for (uint32_t i = 0; i < sh->session_slots.n; i++) {
+    enum { NAMED_IDS_MAX = 10, SLICE_SLOTS = 4096 };
+    struct id_census *census = arg;
+    const uint32_t from = census->next, end = from + SLICE_SLOTS;
+    census->next = end < sh->session_slots.n ? end : 0;
+    for (uint32_t i = from; i < end && i < sh->session_slots.n; i++) {
         const struct session *s = slotmap_at(&sh->session_slots, i);
         if (!s || !session_id_reservation(census->after, s) || session_id_reservation(census->before, s) ||
             session_is_inactive(s))
@@ -46,10 +49,12 @@ json_t *change_costs_count(const struct admin_env *env, const struct generation 
         json_decref(change.before);
         json_decref(change.after);
     }
-    struct id_census census = {&now->settings, &next->settings, counts};
+    struct id_census census = {&now->settings, &next->settings, counts, 0};
     if (settings_reserve_more_ids(census.before, census.after))
         for (uint32_t i = 0; i < io_workers(env->conf.io); i++)
-            shard_ask(env->conf.io, i, reserved_ids_visit, &census);
+            do
+                shard_ask(env->conf.io, i, reserved_ids_visit, &census);
+            while (census.next);
     return counts;
 }
 
