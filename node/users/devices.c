@@ -123,8 +123,10 @@ json_t *device_item(const struct registry_record *m)
     json_put(o, "table", json_integer(m->kind));
     json_put(o, "name", json_of_bytes(m->name));
     json_put(o, "value", json_of_bytes(m->value));
-    json_put(o, "superuser", json_boolean(m->is_superuser));
-    json_put(o, "gone", json_boolean(m->is_gone));
+    if (m->is_superuser) /* all releases read a missing flag as false */
+        json_put(o, "superuser", json_true());
+    if (m->is_gone)
+        json_put(o, "gone", json_true());
     json_put(o, "stamp", json_of_u64(m->stamp));
     json_put(o, "node", json_of_u64(m->node));
     if (m->lineage.n)
