@@ -29,7 +29,7 @@ const fault = computed(() => {
 });
 
 const { version } = props.setting; // as the form opens
-const send = (what: Change): Promise<void> => change(props.setting.key, { ...what, version });
+const send = (what: Change): Promise<void> => change(props.setting.key, what.verb === "undo" ? what : { ...what, version });
 const save = () => maySave.value && send({ verb: "set", value: value.value });
 </script>
 

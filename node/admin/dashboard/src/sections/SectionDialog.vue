@@ -67,7 +67,7 @@ const missing = computed(() => [
 const whyNot = computed(() => props.obstacle || (missing.value.length ? t("section.missing", { fields: missing.value.join("; ") }) : ""));
 const version = props.stored?.version ?? NO_VERSION; // as the form opens: the page goes on refreshing its sections
 const save = () => whyNot.value || change(key.value, { verb: "set", value: section(), version }, { name: sectionName(key.value) });
-const undo = (): Promise<void> => change(key.value, { verb: "undo", version }, { name: sectionName(key.value), stored: props.stored?.value });
+const undo = (): Promise<void> => change(key.value, { verb: "undo" }, { name: sectionName(key.value), stored: props.stored?.value });
 // Only a secret that the node sends to a server is bound to an address.
 const sendsSecrets = computed(() => !/^(listeners\.|authentication\.jwt)/.test(key.value));
 
