@@ -15,6 +15,13 @@ TOPIC, PERSISTENT = "firmware", [(wire.SESSION_EXPIRY, 3600)]
 SLOW_BUFFER_BYTES, READ_BYTES, RETRY_SECONDS = 32768, 1 << 18, 0.2
 
 
+def device_socket() -> socket.socket:
+    """With the segments of Ethernet. Those of the loopback would give each connection of a node a send buffer of megabytes at once."""
+    sock = socket.socket()
+    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1460)
+    return sock
+
+
 @dataclasses.dataclass
 class Device:
     number: int
@@ -49,7 +56,7 @@ class Device:
         return int(wire.Cursor(header[1:]).varint())
 
     async def connect(self, port: int) -> None:
-        sock = socket.socket()
+        sock = device_socket()
         self.attach(sock)
         await asyncio.get_running_loop().sock_connect(sock, ("127.0.0.1", port))
         sock.send(wire.connect(f"device-{self.number}", clean=False, props_=PERSISTENT))
