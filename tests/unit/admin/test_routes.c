@@ -20,7 +20,8 @@ static bool is_hidden_from_viewers(const char *path)
            strcmp(path, "/shared_groups/{topic}/backlog") == 0 || strcmp(path, "/events") == 0 ||
            strcmp(path, "/shared_groups/{topic}/backlog/{id}") == 0 ||
            strcmp(path, "/shared_groups/{topic}/dead_letters/{id}") == 0 ||
-           strcmp(path, "/shared_groups/{topic}/dead_letters") == 0 || strcmp(path, "/configs/sections") == 0;
+           strcmp(path, "/shared_groups/{topic}/dead_letters") == 0 ||
+           strcmp(path, "/configs/sections") == 0 || strcmp(path, "/device_changes") == 0;
 }
 
 /* Each row is complete, is found by its path, and is the only one. */
