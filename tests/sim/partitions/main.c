@@ -295,6 +295,8 @@ static struct world_timers timers_draw(uint64_t dice)
         t.stall_ms = 900;
         t.payloads.window_bytes = one_of(&dice, (const uint32_t[]){20000, 60000, 200000, 4 << 20});
         t.payloads.budget_bytes = one_of(&dice, (const uint32_t[]){1, 1, 300000, 128 << 20});
+        if (run.has_only_handovers) /* all QoS 0 is owed there, which a full budget may drop */
+            t.payloads.budget_bytes = PAYLOAD_CONF_DEFAULT.budget_bytes;
         t.piece_bytes = 32000;
         t.blob_window_bytes = 16000;
     }
