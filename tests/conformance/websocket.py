@@ -22,8 +22,8 @@ class WebSocket:
     """protocols: the subprotocols to offer, None sends no such header. After opening, `protocol` holds the
     server's choice or None. close_code is set once the server's close frame has been read."""
 
-    def __init__(self, host, port, path="/mqtt", protocols=("mqtt",), timeout=5, headers=()):
-        self.sock = socket.create_connection((host, port), timeout)
+    def __init__(self, host, port, path="/mqtt", protocols=("mqtt",), timeout=5, headers=(), sock=None):
+        self.sock = sock or socket.create_connection((host, port), timeout)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.buffer, self.close_code, self.frames, self.protocol = b"", None, [], None
         try:

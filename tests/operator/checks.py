@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The six checks. Each is a function of what was observed, and returns its findings."""
+"""The checks. Each is a function of what was observed, and returns its findings."""
 import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
+from typing import Any
 
+from facts import matches
 from ledger import Ledger
 
 ADMITTED = "connect"
@@ -102,3 +104,57 @@ def health_is_true(is_healthy: bool, logins: Mapping[str, bool], replicas: list[
     for number, nodes in enumerate(replicas):
         if sum(node in running for node in nodes) - 1 <= len(nodes) // 2:
             yield Finding(6, f"the cluster is called healthy, and partition {number} on {nodes} would not survive the loss of a node")
+
+
+def is_closed(fresh: Mapping[str, Mapping[str, Rights | None]], at_rest: Rights, open_listeners: Collection[str]) -> Iterator[Finding]:
+    """Between two steps, the rights are known without asking the cluster. fresh: of each user's new connections, at each node."""
+    for user, nodes in fresh.items():
+        for node in (node for node, rights in nodes.items() if rights != at_rest):
+            yield Finding(7, f"after the step, {user} has {sorted(nodes[node] or ())} at {node}")
+    for listener in open_listeners:
+        yield Finding(7, f"after the step, {listener} admits anybody")
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """What a change has done to a client that was connected."""
+    name: str
+    before: Rights
+    after: Rights | None    # of a new connection; None: its listener does not answer
+    is_disconnected: bool
+
+
+def _is_about(row: Mapping[str, Any], right: str) -> bool:
+    action, area = right.split()
+    return row["action"] == action and matches(row["name"], f"{area}/{'in' if action == 'subscribe' else 'out'}")
+
+
+def _rights_were_foretold(client: str, verb: str, rows: list[Mapping[str, Any]], changed: Rights, areas: Collection[str], is_known: bool) -> Iterator[Finding]:
+    """A row with a wider filter, such as #, is about the topics that no narrower entry names. So it need not apply to any area."""
+    for right in sorted(changed) if is_known else ():
+        if not any(_is_about(row, right) for row in rows):
+            yield Finding(8, f"{client} {verb} {right}, and the dry run has not said so")
+    for row in rows:
+        if (row["kind"] == "topics_lost" or row["name"].startswith(tuple(areas))) and not any(_is_about(row, right) for right in changed):
+            yield Finding(8, f"the dry run has said of {client}, wrongly: {row['text']}")
+
+
+def client_was_foretold(dry_run: Mapping[str, Any], client: Outcome, areas: Collection[str]) -> Iterator[Finding]:
+    """What the dry run says has to happen. What happens has to be said, unless the dry run says that it does not know."""
+    def rows(*kinds: str) -> list[Mapping[str, Any]]:
+        return [row for row in (*dry_run["cost"], *dry_run.get("unknown", ())) if row["kind"] in kinds and client.name in row.get("clients", ())]
+    is_known = not rows("login_unknown", "rights_unknown")
+    facts = {"disconnected": client.is_disconnected, **({} if client.after is None else {"refused": not client.after})}
+    for word, has_happened in facts.items():
+        if bool(rows(f"clients_{word}")) != has_happened and (is_known or not has_happened):
+            yield Finding(8, f"{client.name} is {'' if has_happened else 'not '}{word}, unlike in the dry run")
+    if client.after:
+        yield from _rights_were_foretold(client.name, "loses", rows("topics_lost", "rights_lost"), client.before - client.after, areas, is_known)
+        yield from _rights_were_foretold(client.name, "gains", rows("topics_gained"), client.after - client.before, areas, is_known)
+
+
+def strangers_were_foretold(dry_run: Mapping[str, Any], listeners: Collection[str], opened: Collection[str]) -> Iterator[Finding]:
+    """opened: those of the listeners that admit a client without a user name since the change."""
+    named = {row["name"] for row in dry_run["cost"] if row.get("stranger") == "anonymous" and row["name"] in listeners}
+    for listener in sorted(named ^ set(opened)):
+        yield Finding(8, f"{listener} admits {'' if listener in opened else 'no '}strangers, unlike in the dry run")

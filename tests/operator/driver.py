@@ -14,11 +14,13 @@ from typing import Any
 
 import backends
 import checks
+import dry_runs
 import expected
 import fleet
-from checks import Finding, Rights, Seen
+import tenancy
+from checks import Finding, Outcome, Rights, Seen
 from fleet import Device, Fleet
-from installation import IMPORT_USERS, RULES, Answer, Installation
+from installation import IMPORT_USERS, RULES, Answer, Installation, is_route
 from plan import KINDS, Step
 from world import Node
 
@@ -55,7 +57,7 @@ def allowing(*areas: str) -> dict[str, Any]:
 class Operator:
     def __init__(self, installation: Installation, restartable: list[Node]) -> None:
         """The nodes' files have the action http:hook, whose server calls on_request()."""
-        self.site, self.restartable, self.fleet = installation, restartable, Fleet()
+        self.site, self.restartable, self.fleet = installation, restartable, Fleet(tenancy.clients)
         self.database, self.remote = backends.Database(), backends.start_remote(installation.folder)
         backends.start_auth_server()
         self.kind, self.dice = "start", random.Random(0)
@@ -68,6 +70,9 @@ class Operator:
         self.met_now: set[str] = set()
         self.calls: set[str] = set()            # that have succeeded
         self.keys: set[str] = set()             # that have changed
+        self.effects: set[str] = set()          # the keys whose change a client has noticed
+        self.dry_runs: Counter[str] = Counter()     # how many were compared, had a cost, and left something unknown
+        self.probes = 0
         self.traffic: asyncio.Task[None] | None = None
 
     def on_request(self, topic: str, number: int) -> None:
@@ -150,6 +155,13 @@ class Operator:
         self.judge([] if answer.is_ok else [Finding(5, f"{call} has failed: {answer.text}")])
 
     async def do(self, call: str, body: Any = None, node: Node | None = None, token: str = "") -> Answer:
+        """A call that has to succeed, and to do what its dry run says."""
+        node = node or self.any_node()
+        route = self.traffic and await dry_runs.route_of(self.site, node, call, body)
+        async with self.foretold(node, call, body, route) if route else contextlib.nullcontext():
+            return await self.execute(call, body, node, token)
+
+    async def execute(self, call: str, body: Any = None, node: Node | None = None, token: str = "") -> Answer:
         """A call that has to succeed."""
         node = node or self.any_node()
         self.fleet.publish()
@@ -208,7 +220,7 @@ class Operator:
         earlier = Counter(acknowledged)
 
         def have_published() -> bool:
-            waiting = [d for d in self.fleet.devices if d.qos and d.is_up() and acknowledged[d.topic] == earlier[d.topic]]
+            waiting = [d for d in self.fleet.everyone() if d.qos and d.is_up() and acknowledged[d.topic] == earlier[d.topic]]
             for device in waiting:
                 device.publish_next()
             return not waiting
@@ -217,7 +229,7 @@ class Operator:
     @contextlib.asynccontextmanager
     async def paused(self) -> AsyncIterator[None]:
         self.fleet.is_paused = True
-        await self.until("no message is in flight", lambda: not any(device.outgoing for device in self.fleet.devices))
+        await self.until("no message is in flight", lambda: not any(device.outgoing for device in self.fleet.everyone()))
         yield
         self.fleet.is_paused = False
 
@@ -264,10 +276,7 @@ class Operator:
             self.send(node, number)
         await self.stop(*nodes)
         await self.start(*nodes)
-
-        async def observe() -> Iterable[Finding]:
-            return checks.is_unchanged(before, await self.site.tables(), "a restart")
-        await self.eventually(observe)
+        await self.returns_to(before, "a restart")
 
     # ------------------------------------------------------------ the checks
 
@@ -281,19 +290,47 @@ class Operator:
         await self.eventually(observe)
         return tables
 
+    async def returns_to(self, before: checks.Tables, cause: str) -> None:
+        async def observe() -> Iterable[Finding]:
+            return checks.is_unchanged(before, await self.site.tables(), cause)
+        await self.eventually(observe)
+
+    @contextlib.asynccontextmanager
+    async def foretold(self, node: Node, call: str, body: Any, route: tuple[str, Any]) -> AsyncIterator[None]:
+        """Check 8, around the call. The rights before the call are read after its dry run, which therefore must change nothing."""
+        async def rights() -> dict[str, Rights | None]:
+            found = {user: nodes[node.name] for user, nodes in (await self.fleet.fresh_rights([node])).items()}
+            return {**found, "solo": await self.fleet.of("solo")[0].rights()}      # a new connection lacks the entries of its client id
+        running = {member.number for member in self.members()}
+        links = {d: d.connection for d in self.fleet.devices if d.connection and d.node() in running}
+        dry_run = await dry_runs.ask(self.site, node, *route)
+        if not is_route(call):
+            lines = await dry_runs.lines_of_command(self.site, node, call, body)
+            self.judge([] if bool(lines) == bool(dry_run["cost"]) else [Finding(8, f"{call} --dry-run says {lines}, and the API {dry_run['cost']}")])
+        before, was_open = await rights(), await fleet.open_listeners(node)
+        yield
+
+        async def observe() -> Iterable[Finding]:
+            after = await rights()
+            outcomes = [Outcome(d.name, had, after[d.user], link.lost.is_set()) for d, link in links.items() if (had := before[d.user])]
+            findings = [*(finding for outcome in outcomes for finding in checks.client_was_foretold(dry_run, outcome, fleet.AREAS)),
+                        *checks.strangers_were_foretold(dry_run, fleet.LISTENERS, await fleet.open_listeners(node) - was_open)]
+            return findings and [Finding(8, f"{call} {body or ''}: {[row['text'] for row in dry_run['cost']]}"), *findings]
+        await self.eventually(observe)
+        self.dry_runs.update(compared=1, costly=bool(dry_run["cost"]), uncertain=bool(dry_run.get("unknown")))
+
     async def is_healthy(self) -> bool:
         """What `covey ctl health` says."""
         return all(node["healthy"] for node in await self.get("/health"))
 
-    async def check_clients(self, changed: Iterable[str], unable: Iterable[str]) -> None:
-        """Checks 2, 3 and 6."""
-        users = sorted({device.user for device in self.fleet.devices})
+    async def check_clients(self, changed: Iterable[str], unable: Iterable[str], is_at_rest: bool = False) -> None:
+        """Checks 2, 3 and 6, and the rights of check 7."""
         seen: list[Seen] = []
         ends: dict[Device, list[str]] = {device: [] for device in self.fleet.devices}
 
         async def observe() -> Iterable[Finding]:
             nodes, was_healthy = await self.site.ready(), await self.is_healthy()
-            fresh = dict(zip(users, await asyncio.gather(*(fleet.fresh_rights(user, nodes) for user in users))))
+            fresh = await self.fleet.fresh_rights(nodes)
             logins = {node.name: all(fresh[user].get(node.name) for user in fleet.VALID) for node in self.site.running()}
             fresh.update({user: {node.name: self.rights[user] for node in nodes} for user in unable})
             rights = await asyncio.gather(*(device.rights() for device in self.fleet.devices))
@@ -307,15 +344,30 @@ class Operator:
                     *(finding for client in seen for finding in checks.rights_are_fresh(client)),
                     *(Finding(3, f"{d.name} does not get in, unlike a new client") for d, own in zip(self.fleet.devices, rights)
                       if (own is None or not d.is_ready()) and d.user not in unable and any(fresh[d.user].values())),
+                    *(checks.is_closed(fresh, fleet.AT_REST, [name for n in nodes for name in await fleet.open_listeners(n)]) if is_at_rest else ()),
                     *checks.health_is_true(was_healthy and await self.is_healthy(), logins, replicas, list(logins))]
         await self.eventually(observe)
         self.judge(finding for client in seen for finding in checks.stays_connected(client))
         for device, client in zip(self.fleet.devices, seen):
             self.rights[device.user] = next(iter(client.fresh.values())) or frozenset()
 
-    async def check_messages(self) -> None:
-        """Check 4. The messages for a client that is offline stay due."""
-        await self.publish()
+    async def probe(self) -> None:
+        """Publishes to all areas, in which the clients have kept their subscriptions. Waits for the probes that are allowed."""
+        rights, first = {d: self.rights[d.user] for d in self.fleet.devices if d.is_up()}, self.probes + 1
+
+        async def have_come() -> bool:
+            if all(d.latest.get(f"{area}/in", 0) >= first for d in rights for area in fleet.AREAS if f"subscribe {area}" in rights[d]):
+                return True
+            self.probes += 1
+            for device in rights:
+                device.probes[self.probes] = rights[device]
+            messages = [{"topic": f"{area}/in", "payload": str(self.probes)} for area in reversed(fleet.AREAS)]
+            await self.execute("POST /publish/bulk", messages, self.members()[0])
+            return False
+        await self.until("the clients get the messages of the areas that they may read", have_come)
+
+    async def check_arrivals(self) -> None:
+        """Check 4, and the messages of check 7. The messages for a client that is offline stay due."""
         ledger = self.fleet.ledger
         due = Counter(ledger.acknowledged)
 
@@ -323,10 +375,11 @@ class Operator:
             return checks.nothing_is_missing(ledger, due, {d.name for d in self.fleet.devices if not d.is_up()})
         for destination in {finding.text.partition(" lacks ")[0] for finding in await self.eventually(observe)}:
             self.fleet.write_off(destination)
-        self.judge([*(Finding(4, f"{d.name} has lost its session", d.kind) for d in self.fleet.devices if d.has_lost_session),
+        self.judge([*(Finding(4, f"{d.name} has lost its session", d.kind) for d in self.fleet.everyone() if d.has_lost_session),
+                    *(Finding(7, f"{d.destination} has got a message of {d.forbidden[0]}") for d in (*self.fleet.everyone(), self.fleet.remote) if d.forbidden),
                     *(Finding(4, text) for text in ledger.violations)])
 
-    async def check(self, changed: Iterable[str] = (), unable: Iterable[str] = ()) -> None:
+    async def check(self, changed: Iterable[str] = (), unable: Iterable[str] = (), is_at_rest: bool = False) -> None:
         """changed: users whose new clients have other rights than at the last check.
         unable: users who cannot log in for now, because their source or their listener fails. Their clients keep their rights."""
         if self.absent:
@@ -338,8 +391,11 @@ class Operator:
         if self.to_restart:
             await self.restart(self.to_restart)
         self.absent = self.to_restart = None
-        await self.check_clients(changed, unable)
-        await self.check_messages()
+        await self.check_clients(changed, unable, is_at_rest)
+        await self.probe()
+        await self.connected(self.fleet.others)
+        await self.publish()
+        await self.check_arrivals()
         self.check_nodes()
 
     # ------------------------------------------------------------ a run
@@ -361,11 +417,13 @@ class Operator:
         await self.change("settings", *((f"PUT /cluster_settings/{key}", {"value": value}) for key, value in {
             "user_sources.devices": SOURCE, "listeners.tcp.lab": LAB, "bridges.cloud": BRIDGE, "shared_groups": json.dumps(GROUPS)}.items()))
         await self.change("rules", ("POST /rules", RULE))
+        await self.change("settings", ("POST /histories", tenancy.HISTORY))
         await self.shows("/bridges", '"connected"')
         async with self.paused():
             self.traffic = asyncio.create_task(self.fleet.live(lambda: {node.number: node.address for node in self.members()}))
-            await self.connected([*self.fleet.devices, self.fleet.remote])
-        await self.check()
+            await self.connected([*self.fleet.everyone(), self.fleet.remote])
+        await self.check(is_at_rest=True)
+        await self.until("the cluster is healthy, without which check 6 finds nothing", self.is_healthy)
 
     async def recover(self) -> None:
         """After a fault from outside, which may have cost any client its connection."""
@@ -384,7 +442,7 @@ class Operator:
         if step.circumstance == "down":
             await self.stop(node)
         await KINDS[step.kind].action(self, self.dice)
-        await self.check()
+        await self.check(is_at_rest=True)
         await self.agreed()
         self.met.update(self.met_now)
 

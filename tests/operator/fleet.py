@@ -12,16 +12,19 @@ import wire
 from backends import HUB, REMOTE_PORT
 from checks import ADMITTED, Rights
 from client import Client, Plan, Wire
+from facts import matches
 from transcript import Answered, Connected, Event, Got
 from ledger import Flow, Ledger
 
 DIRECT_PORT, LAB_PORT = 1882, 1885      # a listener of the nodes' files, and one that is a cluster setting
+LISTENERS = {"tcp:direct": DIRECT_PORT, "tcp:lab": LAB_PORT}
 IN_DATABASE, BUILT_IN, IN_FILE = ("plant", "office", "sold", "meter"), ("greta", "hans", "solo"), ("fritz",)
 VALID = ("meter", "greta")              # no step takes their logins away on purpose
 PUBLISHERS = ("plant", "meter", "greta")
 PASSWORD = "a-device's-password"
 TRAFFIC, WILLS, GROUP = "o/", "w/", "work-queue"
 AREAS = ("p/a", "p/b", "p/c", "p/d")    # the topics of the verdicts; at rest, each user may use only the first
+AT_REST = frozenset([ADMITTED, f"publish {AREAS[0]}", f"subscribe {AREAS[0]}"])
 PUBLISH_SECONDS, RETRY_SECONDS, ANSWER_SECONDS_MAX = 1.0, 0.25, 20
 DENIED, REFUSALS = 0x87, (0x86, 0x87, 0x8A)
 
@@ -37,6 +40,10 @@ def hashed(password: str) -> str:
     return "$7$101$" + "$".join(base64.b64encode(part).decode() for part in (salt, hashlib.pbkdf2_hmac("sha512", password.encode(), salt, 101)))
 
 
+def password_lines(*users: str) -> str:
+    return "".join(f"{user}:{hashed(PASSWORD)}\n" for user in users)
+
+
 class Device(Client):
     """It sends no PINGREQ and waits long for answers, so only a node ends its connection."""
 
@@ -50,6 +57,9 @@ class Device(Client):
         self.links: list[Wire] = []     # its connections, until take_ends() has seen them end
         self.asked: dict[int, asyncio.Future[wire.Packet]] = {}
         self.has_session = self.has_lost_session = False
+        self.latest: dict[str, int] = {}        # the number of the last message of each topic
+        self.probes: dict[int, Rights] = {}     # its rights when the probes with this number were published
+        self.forbidden: list[str] = []          # the topics of the messages that should not have arrived
 
     async def _answers(self, link: Wire, futures: list[asyncio.Future[wire.Packet]]) -> list[wire.Packet] | None:
         lost, answered = asyncio.ensure_future(link.lost.wait()), asyncio.ensure_future(asyncio.wait(futures))
@@ -111,9 +121,18 @@ class Device(Client):
             self.ledger.next_number(self.topic)
         self.publish(self.topic, self.ledger.acknowledged[self.topic], self.qos)
 
+    def may_get(self, topic: str, number: int) -> bool:
+        """Steps subscribe clients to further topics in the first area."""
+        if (area := topic.removesuffix("/in")) in AREAS:
+            return number not in self.probes or f"subscribe {area}" in self.probes[number]
+        return any(matches(name.removeprefix(f"$share/{GROUP}/"), topic) for name in (*self.plan.filters, f"{AREAS[0]}/#"))
+
     def _note(self, event: Event) -> None:
-        if isinstance(event, Got) and (self.destination, event.topic) in self.ledger.flows:
-            self.ledger.arrive(self.destination, event.topic, event.number)
+        if isinstance(event, Got):
+            self.latest[event.topic] = event.number
+            self.forbidden += [] if self.may_get(event.topic, event.number) else [event.topic]
+            if (self.destination, event.topic) in self.ledger.flows:
+                self.ledger.arrive(self.destination, event.topic, event.number)
         elif isinstance(event, Answered) and event.reason < 0x80:
             self.ledger.acknowledge(self.topic)
         elif isinstance(event, Connected):
@@ -121,7 +140,7 @@ class Device(Client):
             self.has_session = not self.plan.clean
 
     def _take(self, link: Wire, packet: wire.Packet) -> None:
-        if packet.type in (wire.SUBACK, wire.UNSUBACK, wire.PUBACK) and packet.pid in self.asked:
+        if packet.type in (wire.SUBACK, wire.PUBACK) and packet.pid in self.asked:
             self.asked.pop(packet.pid).set_result(packet)
         else:
             super()._take(link, packet)
@@ -136,16 +155,15 @@ class Device(Client):
         return await self._answers(link, futures)
 
     async def rights(self) -> Rights | None:
-        """What its connection may do in the areas. Nobody receives what it publishes there."""
+        """What its connection may do in the areas. Nobody receives what it publishes there. It keeps the subscriptions."""
         version, filters = self.plan.version, [f"{area}/in" for area in AREAS]
         answers = await self.ask(
             lambda pid: wire.subscribe(pid, [(name, 0) for name in filters], version=version),
-            lambda pid: wire.unsubscribe(pid, filters, version=version),
             *(lambda pid, area=area: wire.publish(f"{area}/out", "0", 1, pid) for area in AREAS if self.is_v5))
         if not answers:
             return None
         codes = dict(zip((f"{action} {area}" for action in ("subscribe", "publish") for area in AREAS),
-                         [*answers[0].reasons, *(answer.reason for answer in answers[2:])]))
+                         [*answers[0].reasons, *(answer.reason for answer in answers[1:])]))
         if self.is_v5 and any(code >= 0x80 and code != DENIED for code in codes.values()):
             return None
         return frozenset([ADMITTED, *(right for right, code in codes.items() if code < 0x80)])
@@ -166,12 +184,23 @@ async def fresh_rights(user: str, nodes: list[world.Node]) -> dict[str, Rights |
     return found
 
 
+async def open_listeners(node: world.Node) -> frozenset[str]:
+    """The fleet's listeners that admit a client without a user name."""
+    found, stranger = set(), Device(Plan("stranger", (), clean=True), "", Ledger())
+    for name, stranger.port in LISTENERS.items():
+        found |= {name} if await stranger.log_in(node.number, node.address) == 0 else set()
+        stranger.leave("client")
+    return frozenset(found)
+
+
 class Fleet:
     """Each user has a clean and a persistent client of MQTT 3.1.1 and of 5, and each of them subscribes to one publisher. The ledger
     has the messages with QoS 1 and 2 for persistent clients, for the work queue, for the bridge and for the rule."""
 
-    def __init__(self) -> None:
+    def __init__(self, others: Callable[[Ledger], list[Device]]) -> None:
+        """others: makes further clients, whose messages are checked, but not their rights."""
         self.ledger, self.is_paused = Ledger(), False
+        self.others = others(self.ledger)
         kinds = [(f"{kind}-{label}", kind == "clean", version) for kind in ("clean", "persistent") for label, version in (("v3", wire.V311), ("v5", wire.V5))]
         qos_of = dict(zip((f"{user}-{kind[0]}" for user in PUBLISHERS for kind in kinds), itertools.cycle((1, 2, 0))))
         self.devices = [Device(Plan("solo", (), filters={f"{WILLS}#": 1}), "solo", self.ledger)]
@@ -188,6 +217,14 @@ class Fleet:
         for destination, publisher in itertools.product(("the work queue", "the bridge", "the rule"), (d for d in self.devices if d.qos)):
             self.ledger.flows[destination, publisher.topic] = Flow(is_ordered=False, is_exactly_once=False)
 
+    def everyone(self) -> list[Device]:
+        return self.devices + self.others
+
+    async def fresh_rights(self, nodes: list[world.Node]) -> dict[str, dict[str, Rights | None]]:
+        """Of each user, at each of these nodes."""
+        users = sorted({device.user for device in self.devices})
+        return dict(zip(users, await asyncio.gather(*(fresh_rights(user, nodes) for user in users))))
+
     def of(self, *users: str) -> list[Device]:
         return [device for device in self.devices if device.user in users]
 
@@ -198,12 +235,12 @@ class Fleet:
                 flow.complete, flow.ahead = self.ledger.published[topic], set()
 
     def publish(self) -> None:
-        for device in () if self.is_paused else self.devices:
+        for device in () if self.is_paused else self.everyone():
             device.publish_next()
 
     async def live(self, addresses: Callable[[], dict[int, str]]) -> None:
         with contextlib.ExitStack() as stack:
-            for turn, device in enumerate(self.devices):
+            for turn, device in enumerate(self.everyone()):
                 stack.callback(asyncio.create_task(device.live(addresses, turn)).cancel)
             stack.callback(asyncio.create_task(self.remote.live(lambda: {1: HUB}, 0)).cancel)
             while True:

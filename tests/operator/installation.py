@@ -13,18 +13,21 @@ import subprocess
 from dataclasses import dataclass
 from typing import Any
 
+import tenancy
+import visitor
 import world
 from backends import HUB, write
 from broker import to_yaml
 from checks import Tables
-from fleet import AREAS, DIRECT_PORT, IN_FILE, PASSWORD, TRAFFIC, WILLS, hashed
+from fleet import AREAS, DIRECT_PORT, IN_FILE, TRAFFIC, WILLS, password_lines
 from sanitizers import Reports
 from world import Node
 
-HTTP_PORT = 18083
+HTTP_PORT, V4 = 18083, "/api/v4"
 CALL_SECONDS_MAX = 120
-ACL = f"allow all all {TRAFFIC}#\nallow all all {WILLS}#\nallow user fritz all {AREAS[0]}/#\n"
-PASSWORDS = "".join(f"{user}:{hashed(PASSWORD)}\n" for user in (*IN_FILE, "nobody"))
+ACL = (f"allow all all {TRAFFIC}#\nallow all all {WILLS}#\nallow all subscribe {tenancy.OF_ALL}\n" +
+       "".join(f"allow user {user} all {AREAS[0]}/#\n" for user in (*IN_FILE, visitor.NAME, visitor.OF_TENANT)))
+PASSWORDS = password_lines(*IN_FILE, visitor.NAME)
 USERS, RULES = "/authentication/password_based:built_in_database/users", "/authorization/sources/built_in_database/rules"
 IMPORT_USERS = USERS.replace("/users", "/import_users")
 # What check 5 compares: for each table its calls, and for each call the fields that only an operator changes.
@@ -72,8 +75,9 @@ class Installation:
         """settings, acl: what the nodes' files have besides what the steps need. No step replaces these settings.
         disk_mb: each node has a disk of this size in memory."""
         self.folder, self.program, self.acl, self.reports = folder, program, acl + ACL, Reports()
-        world.run(os.path.join(world.ROOT, "deploy", "make-certs"), "--client", "client", self.path("certs"), HUB)
+        world.run(os.path.join(world.ROOT, "deploy", "make-certs"), "--client", "client", "--client", "revoked", "--revoke", "revoked", self.path("certs"), HUB)
         self.world = world.World(folder, program, disk_mb=disk_mb)
+        world.run("ip", "address", "add", f"{visitor.ADDRESS}/24", "dev", "br0")
         os.mkdir(self.path("n4"))
         self.newcomer = Node(4, self.path("n4"), {}, program, None, None)
         self.nodes = [*self.world.nodes, self.newcomer]
@@ -89,12 +93,18 @@ class Installation:
             "authentication.argon2.memory": "64KB", "authentication.disconnect_on_password_change": True,
             "authentication.password_file": write(folder, "users", PASSWORDS), "authorization.file": write(folder, "acl.conf", self.acl),
             "listeners.tcp.direct.bind": f"0.0.0.0:{DIRECT_PORT}",
-            "listeners.wss.spare.bind": "0.0.0.0:8085", **{f"listeners.wss.spare.ssl_options.{key}": path for key, path in self.tls.items()},
+            "listeners.wss.spare.bind": f"0.0.0.0:{visitor.SPARE_PORT}",
+            **{f"listeners.wss.spare.ssl_options.{key}": path for key, path in self.tls.items()},
+            **tenancy.listeners(write(folder, "customers", password_lines(*tenancy.USERS, visitor.OF_TENANT)), write(folder, "staff", password_lines("staff"))),
             **settings}
         self.configure({})
 
     def path(self, name: str) -> str:
         return os.path.join(self.folder, name)
+
+    def pem(self, name: str) -> str:
+        with open(self.path(f"certs/{name}"), encoding="ascii") as file:
+            return file.read()
 
     def configure(self, changes: dict[str, Any], nodes: list[Node] | None = None) -> None:
         """Writes the nodes' files, with these keys changed. None leaves a key out."""
@@ -138,7 +148,9 @@ class Installation:
         """body: of a route; for a command, its last word as JSON."""
         if is_route(call):
             method, path = call.split()
-            return await asyncio.to_thread(self.request, node, method, "/api/v5" + path, body, token)
+            is_v4 = path.startswith(V4)
+            answer = await asyncio.to_thread(self.request, node, method, path if is_v4 else "/api/v5" + path, body, token)
+            return Answer(answer.data["code"] == 0, answer.text) if is_v4 and answer.is_ok else answer
         return await self.covey(node, "ctl", *shlex.split(call), *([] if body is None else [json.dumps(body)]))
 
     async def get(self, node: Node, path: str) -> Any:

@@ -28,7 +28,12 @@ EXEMPT = {
     "key mqtt.use_username_as_clientid": "it gives all clients other ids, and so other sessions; a step changes a listener's key",
     "key mqtt.all_tenants": "it opens the tenants to the whole fleet; a step changes a listener's key",
     "key authorization.deny_action": "with disconnect, asking for a verdict ends the connection",
+    "effect listeners.*.ssl_options.psk_*": "Python's ssl module has no pre-shared keys",
+    "effect mqtt.max_bridge_mqueue_*": "a full queue would cost the fleet's bridge its messages",
+    "effect mqtt.max_outbuf": "when a client reaches it depends on the kernel's socket buffers",
 }
+# Keys for which a new value is not enough: a client has to notice it.
+NOTICED = re.compile(r"listeners\.|limits\.\w+\.(max_|\w+_rate|except)|(mqtt|retainer|delayed)\.\w*max")
 # The first words of the help of a command that changes nothing.
 LOOKS = re.compile(r"(Show(?! or set)|List|Say|Answer|Try|Count this|Print the JSON)\b")
 
@@ -64,13 +69,14 @@ def commands(help_text: str) -> dict[str, str]:
 def offered(openapi: dict[str, Any], help_text: str, keys: Collection[str]) -> set[str]:
     """What may change something."""
     return {*(f"route {method.upper()} {path}" for path, methods in openapi["paths"].items() for method in methods if method != "get"),
-            *(f"command {words}" for words, text in commands(help_text).items() if not LOOKS.match(text)), *(f"key {key}" for key in keys)}
+            *(f"command {words}" for words, text in commands(help_text).items() if not LOOKS.match(text)), *(f"key {key}" for key in keys),
+            *(f"effect {key}" for key in keys if NOTICED.match(key))}
 
 
-def used(openapi: dict[str, Any], help_text: str, calls: Collection[str], keys: Collection[str]) -> set[str]:
+def used(openapi: dict[str, Any], help_text: str, calls: Collection[str], keys: Collection[str], effects: Collection[str] = ()) -> set[str]:
     """The names in offered() of these calls and keys."""
     names = {id(call): f"route {method.upper()} {path}" for path, methods in openapi["paths"].items() for method, call in methods.items()}
-    known, found = commands(help_text), {f"key {key}" for key in keys}
+    known, found = commands(help_text), {*(f"key {key}" for key in keys), *(f"effect {key}" for key in effects)}
     for call in calls:
         first, second, *_ = *call.split(), ""
         if first.isupper():

@@ -15,7 +15,7 @@ Key = dict[str, Any]
 UNITS = {"duration": {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000},
          "size": {"B": 1, "KB": 1 << 10, "MB": 1 << 20, "GB": 1 << 30, "TB": 1 << 40}}
 JWKS = {"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": "1", "x": "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}      # of RFC 8037
-SPARE = "listeners.wss.spare."      # it has no clients, and the keys of all types of listeners
+SPARE = "listeners.wss.spare."      # this listener has the keys of all types of listeners; only the visitor uses it
 # These are safe only together with another key, or with a chosen value. An API key may not change those of the dashboard.
 BOUND = ("overload_protection.", "backup.", "authentication.http.", "authorization.http.", "mqtt.max_qos_allowed", "mqtt.wildcard_subscription",
          "mqtt.shared_subscription", "mqtt.retain_available", "retainer.enable", "dashboard.", "listeners.")
@@ -95,15 +95,13 @@ def chosen_values(site: Installation) -> dict[str, Any]:
 
 def further_values(site: Installation) -> dict[str, Any]:
     """For the keys that stand in place of one of chosen_values(), and for those that hold records."""
-    def text(name: str) -> str:
-        with open(site.path(f"certs/{name}"), encoding="ascii") as file:
-            return file.read()
     remote = f"{HUB}:{REMOTE_PORT}"
     return {
-        "authentication.jwt.public_key": text("server.pem"),
+        "authentication.jwt.public_key": site.pem("server.pem"),
         **{f"{SPARE}ssl_options.{key}": None for key in site.tls}, f"{SPARE}ssl_options.verify": "verify_peer",
-        **{f"{SPARE}ssl_options.{key}": text(name) for key, name in {"cert": "server.pem", "key": "server.key", "cacert": "ca.pem", "crl": "crl.pem"}.items()},
-        f"{SPARE}certificate": text("server.pem") + text("server.key"),
+        **{f"{SPARE}ssl_options.{key}": site.pem(name)
+           for key, name in {"cert": "server.pem", "key": "server.key", "cacert": "ca.pem", "crl": "crl.pem"}.items()},
+        f"{SPARE}certificate": site.pem("server.pem") + site.pem("server.key"),
         "histories.filed": {"topic": "filed/#"},
         "bridges.filed": {"server": remote, "in": ["filed/#"]}, "shared_groups": {**GROUPS, "filed": {"prefetch": 1}},
         "user_sources.filed": {**SOURCE, "user_query": "SELECT password_hash, salt FROM device WHERE name = ${username} AND false"},

@@ -18,15 +18,16 @@ Action = Callable[[Any, random.Random], Awaitable[None]]
 class Kind:
     action: Action
     needs_all_nodes: bool
+    limits_all_clients: bool    # the step suits only a cluster without other traffic than the fleet's
 
 
 KINDS: dict[str, Kind] = {}
 
 
-def step(needs_all_nodes: bool = False) -> Callable[[Action], Action]:
+def step(needs_all_nodes: bool = False, limits_all_clients: bool = False) -> Callable[[Action], Action]:
     """Makes a function a kind of step. It leaves the cluster as it has found it, so any steps may follow each other."""
     def register(action: Action) -> Action:
-        KINDS[action.__name__] = Kind(action, needs_all_nodes)
+        KINDS[action.__name__] = Kind(action, needs_all_nodes, limits_all_clients)
         return action
     return register
 

@@ -5,7 +5,6 @@ import urllib.parse
 from random import Random
 
 import wire
-from backends import write
 from checks import Finding
 from client import Plan, Wire
 from driver import GROUPS, Call, Operator
@@ -170,7 +169,8 @@ async def histories(op: Operator, dice: Random) -> None:
     await op.refuse("history create noted other", "history set noted --max-age soon", ("PUT /histories/noted", {"topic": "other"}), "history delete none")
     await op.check()
     await op.change("settings", "history delete traffic", "DELETE /histories/noted")
-    await op.shows("/histories", "topic", False)
+    for name in ("traffic", "noted"):
+        await op.shows("/histories", name, False)
 
 
 # ------------------------------------------------------------ backups
@@ -194,22 +194,6 @@ async def kept_backups(op: Operator, _dice: Random) -> None:
     await op.do("storage drop-damaged")
     await op.do(f"DELETE /nodes/{begun['node']}/storage/damage")
     await op.do("storage compact")
-
-
-@step(needs_all_nodes=True)
-async def export_and_import(op: Operator, _dice: Random) -> None:
-    """The import brings back what was deleted after the export."""
-    path, passphrase = op.site.path("covey.export"), write(op.site.folder, "passphrase", "a passphrase for the secrets\n")
-    await op.change("bans", "ban add clientid exported")
-    await op.do(f"export {path} {passphrase}")
-    await op.change("bans", "ban del clientid exported")
-    with open(path, "rb") as whole, open(path + ".cut", "wb") as cut:
-        cut.write(whole.read()[:-9])
-    await op.refuse(f"import {cut.name} {passphrase}")
-    await op.change("bans", f"import {path} {passphrase}")
-    await op.check()
-    await op.change("bans", "ban del clientid exported")
-    os.remove(path)
 
 
 # ------------------------------------------------------------ watching

@@ -22,7 +22,7 @@ async def are_in(op: Operator, devices: list[Device], *tenants: str) -> None:
     """Waits until just these tenants have a connected client, in the order of USERS."""
     async def holds() -> bool:
         rows = (await op.get("/clients?like_clientid=$tenant/&conn_state=connected"))["data"]
-        found = sorted((row["username"], row["clientid"], row["mountpoint"]) for row in rows)
+        found = sorted((row["username"], row["clientid"], row["mountpoint"]) for row in rows if row["username"] in USERS)
         return found == [(user, f"$tenant/{name}/dev1", f"tenants/{name}/") for user, name in zip(USERS, tenants)] and all(d.is_up() for d in devices)
     await op.until(f"the clients are in the tenants {tenants}", holds)
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each check passes what is right and finds what is wrong, in observations that are made up."""
+import asyncio
 import dataclasses
 import unittest
 from collections.abc import Iterable
@@ -8,9 +9,12 @@ from typing import Any
 import checks
 import inventory
 import plan
-from checks import Finding, Seen
+import tenancy
+from checks import Finding, Outcome, Seen
 from expected import Expected, entry_of
+from fleet import AT_REST, Fleet
 from ledger import Flow, Ledger
+from transcript import Got
 
 LITTLE, MORE = frozenset({"connect", "subscribe a"}), frozenset({"connect", "subscribe a", "publish a"})
 REFUSED: checks.Rights = frozenset()
@@ -73,6 +77,36 @@ class Checks(unittest.TestCase):
         self.finds(checks.health_is_true(True, {"n1": True, "n2": False}, [NODES], NODES), 6, "cannot log in at n2")
         self.finds(checks.health_is_true(True, {}, [NODES, NODES[:2]], NODES), 6, "partition 1")
         self.finds(checks.health_is_true(True, {}, [NODES], NODES[:2]), 6, "partition 0")
+
+    def test_7_rights_that_a_step_has_left_behind(self) -> None:
+        self.passes(checks.is_closed({"u": {"n1": LITTLE}}, LITTLE, ()))
+        self.finds(checks.is_closed({"u": {"n1": LITTLE, "n2": MORE}}, LITTLE, ()), 7, "at n2")
+        self.finds(checks.is_closed({}, LITTLE, ["tcp:lab"]), 7, "admits anybody")
+
+    def test_7_a_forbidden_message(self) -> None:
+        async def forbidden(name: str, *topics: str) -> list[str]:
+            device = next(d for d in Fleet(tenancy.clients).everyone() if d.destination == name)
+            device.probes[0] = AT_REST
+            for topic in topics:
+                device.record(Got(0, name, 1, 1, topic, 0, 1, False, False))
+            return device.forbidden
+        self.assertEqual(asyncio.run(forbidden("solo", "w/x", "o/x", "p/a/in", "p/b/in")), ["o/x", "p/b/in"])
+        self.assertEqual(asyncio.run(forbidden("screen of gate@north", "o/north", "o/south")), ["o/south"])
+        self.assertEqual(asyncio.run(forbidden("outsider-0 of greta", "tenants/north/o/north")), ["tenants/north/o/north"])
+
+    def test_8_a_dry_run_that_says_too_little_or_too_much(self) -> None:
+        def judged(outcome: Outcome, *kinds: str) -> Iterable[Finding]:
+            rows = [{"kind": kind, "name": "a/#", "action": "publish", "clients": ["c"], "text": kind} for kind in kinds]
+            return checks.client_was_foretold({"cost": rows}, outcome, ["a"])
+        for kind, outcome in {"rights_lost": Outcome("c", MORE, LITTLE, False), "topics_gained": Outcome("c", LITTLE, MORE, False),
+                              "clients_refused": Outcome("c", MORE, REFUSED, False), "clients_disconnected": Outcome("c", MORE, MORE, True)}.items():
+            self.passes(judged(outcome, kind))
+            self.finds(judged(outcome), 8, "dry run")
+            self.finds(judged(Outcome("c", MORE, MORE, False), kind, "login_unknown"), 8, "dry run")
+        opens = {"cost": [{"name": "lab", "stranger": "anonymous"}]}
+        self.passes(checks.strangers_were_foretold(opens, ["lab"], ["lab"]))
+        self.finds(checks.strangers_were_foretold(opens, ["lab"], []), 8, "admits no strangers")
+        self.finds(checks.strangers_were_foretold({"cost": []}, ["lab"], ["lab"]), 8, "admits strangers")
 
 
 class Lists(unittest.TestCase):

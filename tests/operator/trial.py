@@ -10,7 +10,7 @@ import inventory
 import server
 import steps  # noqa: F401
 from driver import Failure, Operator
-from installation import Installation
+from installation import V4, Installation
 from plan import Step
 
 DISK_MB = 1024      # in memory, so that a busy disk moves no leader
@@ -21,8 +21,10 @@ TIMERS = {"cluster.forward_timeout": "30s", "cluster.silence": "10s", "cluster.s
 async def surface(op: Operator) -> dict[str, list[str]]:
     node = op.members()[0]
     openapi, help_text = op.site.request(node, "GET", "/api-docs/swagger.json").data, (await op.site.call(node, "help")).text
+    for route in (await op.get(V4))["data"]:
+        openapi["paths"].setdefault(V4 + route["path"], {})[route["method"].lower()] = {}
     return {"offered": sorted(inventory.offered(openapi, help_text, inventory.reloadable_keys(op.site.program))),
-            "used": sorted(inventory.used(openapi, help_text, op.calls, op.keys))}
+            "used": sorted(inventory.used(openapi, help_text, op.calls, op.keys, op.effects))}
 
 
 async def live(site: Installation, planned: list[Step]) -> dict[str, Any]:
@@ -43,7 +45,7 @@ async def live(site: Installation, planned: list[Step]) -> dict[str, Any]:
     except Exception as error:
         result["failure"] = await op.node_failure() or (str(error) if isinstance(error, Failure) else traceback.format_exc())
     serving.cancel()
-    return {**result, "met": op.met, "messages": op.fleet.ledger.acknowledged.total()}
+    return {**result, "met": op.met, "dry_runs": op.dry_runs, "messages": op.fleet.ledger.acknowledged.total()}
 
 
 def run(folder: str, program: str, workers: int, planned: list[Step]) -> None:

@@ -161,7 +161,7 @@ class Soak:
             self.ledger.count("steps")
 
     async def inject_faults(self) -> None:
-        changes = plan.endless(self.options.seed)
+        changes = (step for step in plan.endless(self.options.seed) if not plan.KINDS[step.kind].limits_all_clients)
         faults = Faults(self.world, lambda _kind, _nodes, is_over, text: None if is_over else self.say(text))
         for step in faults_of(self.options.seed):
             await asyncio.sleep(min(self.options.fault_interval, self.options.seconds - self.now()))
