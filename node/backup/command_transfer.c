@@ -364,8 +364,10 @@ static void dry_run_begin(struct call *c)
     struct transfer *t = c->state;
     t->counts.of[DUMP_ORIGIN] = t->counts.of[DUMP_REQUEST] = t->counts.tally.histories = 0; /* of a backup */
     t->counts.of[DUMP_SETTING] -= json_object_size(t->settings.left_out);
-    transfer_counts_put(&c->out, "Would import", &t->counts);
-    setting_import_report(&t->settings, &c->out);
+    if (!call_has(c, "--json")) {
+        transfer_counts_put(&c->out, "Would import", &t->counts);
+        setting_import_report(&t->settings, &c->out);
+    }
     import_cost_begin(t->cost, &t->settings);
 }
 
@@ -373,7 +375,7 @@ static bool import_produce(struct call *c)
 {
     struct transfer *t = c->state;
     if (t->cost && t->is_checked) {
-        c->wait_ms = import_cost_put(t->cost, &c->out) ? 0 : COST_LOOK_MS;
+        c->wait_ms = import_cost_put(t->cost, call_has(c, "--json"), &c->out) ? 0 : COST_LOOK_MS;
         return c->wait_ms != 0;
     }
     enum err e = t->is_checked ? apply_piece(c) : check_piece(c);
@@ -405,6 +407,10 @@ static bool import_produce(struct call *c)
 
 static void import(struct call *c)
 {
+    if (call_has(c, "--json") && !call_is_dry_run(c)) {
+        call_misused(c);
+        return;
+    }
     transfer_new(c)->cost = call_is_dry_run(c) ? import_cost_new(c->env) : NULL;
     if (c->args_n < 2)
         (void)left_out_passphrase_load(&c->env->conf, &transfer_of(c)->secrets);
@@ -457,13 +463,13 @@ const struct command commands_transfer[] = {
     {"export", NULL, "<file> [<passphrase file>]",
      "Export retained and delayed messages, bans, users, API keys and rules to a new file", 1, 2,
      COMMAND_CHANGES, .run = export, .does = "write an export to {0}"},
-    {"import", NULL, "<file> [<passphrase file>] [--dry-run] [--yes]",
-     "Import an export or a backup; a damaged file changes nothing", 1, 3,
+    {"import", NULL, "<file> [<passphrase file>] [--dry-run] [--json] [--yes]",
+     "Import an export or a backup; a damaged file changes nothing", 1, 4,
      COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, .run = import, .warning = CHANGE_CAUTION,
      .does = "import {0}"},
     {"data", "export", "<file> [<passphrase file>]", "Same as export", 1, 2, COMMAND_CHANGES, .run = export,
      .does = "write an export to {0}"},
-    {"data", "import", "<file> [<passphrase file>] [--dry-run] [--yes]", "Same as import", 1, 3,
+    {"data", "import", "<file> [<passphrase file>] [--dry-run] [--json] [--yes]", "Same as import", 1, 4,
      COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, .run = import, .warning = CHANGE_CAUTION,
      .does = "import {0}"},
     {0},

@@ -73,12 +73,15 @@ void import_cost_begin(struct import_cost *i, const struct setting_import *setti
     setting_cost_begin(&i->cost, i->env->api, json_incref(i->change), on_import_counted, i);
 }
 
-bool import_cost_put(const struct import_cost *i, struct text *out)
+bool import_cost_put(const struct import_cost *i, bool as_json, struct text *out)
 {
     if (i->cost.waiting)
         return false;
     json_t *answer = setting_cost_put(&i->cost, json_object());
-    cost_lines_put(out, answer);
+    if (as_json)
+        json_line_put(out, json_incref(answer));
+    else
+        cost_lines_put(out, answer);
     json_decref(answer);
     return true;
 }

@@ -15,7 +15,7 @@ void import_cost_add(struct import_cost *i, enum dump_type type, struct bytes en
 /* Begins to count, with the settings that the import would take. */
 void import_cost_begin(struct import_cost *i, const struct setting_import *settings);
 /* Appends the lines of the cost. Returns false, and does nothing, while a node has yet to answer. */
-bool import_cost_put(const struct import_cost *i, struct text *out);
+bool import_cost_put(const struct import_cost *i, bool as_json, struct text *out);
 void import_cost_free(struct import_cost *i); /* also while it counts; NULL is fine */
 
 #endif
