@@ -120,6 +120,10 @@ class BrokenFiles(SettingsCase):
         self.assertIn("Nothing has changed.", self.ctl(node, "reload", status=1))
         self.assertEqual(self.code(node), DENIED)
         self.connected(node, connect=LOGIN).publish("other", qos=1, expect=(DENIED,))
+        settings = {**node.settings, "mqtt.allow_anonymous": False}
+        node.configure({**settings, "authentication.http.url": "http://127.0.0.1:9/"})
+        self.assertIn("Nothing has changed.", self.ctl(node, "reload", status=1))
+        node.configure(settings)
         demand = {"verify": "verify_peer", "fail_if_no_peer_cert": True, "cacert": Path(certs(), "ca.pem").read_text(encoding="utf-8")}
         self.ctl(node, "config", "set", TLS, json.dumps({"ssl_options": demand}))
         self.ctl(node, "reload", status=1)
