@@ -5,6 +5,7 @@ covey_library(NAME node_app
     change/logins.c
     change/plan.c
     change/withdrawal.c
+    cli/caller.c
     cli/cli.c
     cli/cli_admins.c
     cli/cli_backup.c

@@ -150,6 +150,24 @@ class Grammar(Case):
             self.assertEqual(node.cli("ctl", "devices", "add", f"d{i}", *words).stdout, "ok\n")
             self.connected(node, connect={"username": f"d{i}", "password": words[-1].encode()})
 
+    def test_a_script_that_is_started_from_a_terminal(self) -> None:
+        node = self.node({**SETTINGS, "authentication.built_in_database": True})
+        ctl, script = f"{harness.program()} --config {node.conf} ctl", node.conf + ".sh"
+        lines = f"{ctl} devices add kept -secret; {ctl} devices add gone secret; {ctl} devices del gone; true"
+        with open(script, "w", encoding="utf-8") as file:
+            file.write(lines)
+
+        def users_after(*shell_words: str) -> list[str]:
+            keyboard, terminal = os.openpty()
+            self.addCleanup(os.close, keyboard)
+            self.addCleanup(os.close, terminal)
+            os.write(keyboard, b"n\n")
+            subprocess.run(["setsid", "--ctty", "--wait", "sh", *shell_words], stdin=terminal, stdout=terminal, stderr=terminal,
+                           env=harness.environment(), timeout=120, check=True)
+            return re.findall("kept|gone", node.ask("devices", "list"))
+        self.assertEqual(users_after("-c", lines), ["gone"])
+        self.assertEqual(users_after("-u", script), ["kept"])
+
     def test_slips_and_answers_at_a_terminal(self) -> None:
         node = self.node(SETTINGS)
         self.populate(node)

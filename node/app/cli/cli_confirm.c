@@ -2,6 +2,7 @@
 #include "node/app/cli/cli_confirm.h"
 
 #include "node/admin/settings/setting_cost.h"
+#include "node/app/cli/caller.h"
 #include "node/app/cli/cli_command.h"
 #include "node/app/cli/ctl.h"
 #include "node/app/cli/ctl_answer.h"
@@ -120,7 +121,7 @@ bool cli_confirm(const struct config *conf, const struct ctl_line *line)
     const struct command *m = line->command;
     /* A script is also told what a join gives up. */
     bool asks = m->local == COMMAND_LOCAL_JOIN && !line->args.options_n && preview_print(conf, line);
-    if (!cli_is_at_terminal())
+    if (!cli_is_at_terminal() || caller_is_script())
         return true;
     asks |= last_node_warn(conf, line);
     if (line->args.is_confirmed)

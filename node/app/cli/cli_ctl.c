@@ -2,6 +2,7 @@
 #include "node/app/cli/cli_command.h"
 
 #include "cluster/io/join_token.h"
+#include "node/app/cli/caller.h"
 #include "node/app/cli/cli_admins.h"
 #include "node/app/cli/cli_confirm.h"
 #include "node/app/cli/cli_dead_letter.h"
@@ -251,7 +252,7 @@ static int parsed_line_run(const struct config *conf, struct ctl_line *line, boo
 
 int cli_ctl_run(const struct config *conf, enum cli_ctl_entry entry, const char *const *words, size_t n)
 {
-    const bool is_person = cli_is_at_terminal() && terminal_is_output();
+    const bool is_person = cli_is_at_terminal() && terminal_is_output() && !caller_is_script();
     struct ctl_line line;
     ctl_line_parse(&line, is_person ? ARGUMENTS_OF_PERSON : ARGUMENTS_OF_SCRIPT, words, n);
     const struct command *m = line.command;
