@@ -61,7 +61,7 @@ def load(module, word):
         for item in suite:
             if isinstance(item, unittest.TestSuite):
                 walk(item)
-            elif not word or word in item.id():
+            elif not word or word in item.id() or unittest.defaultTestLoader.errors:    # a failed import stands in for the tests
                 found.addTest(item)
     walk(unittest.defaultTestLoader.loadTestsFromName(module))
     return found
