@@ -218,6 +218,7 @@ static void publishes_judge(const struct census *w, struct topic_trial *p, const
         w->publishes_n ? bsearch(&key, w->publishes, w->publishes_n, sizeof key, publish_cmp) : NULL;
     while (at && at > w->publishes && at[-1].ident == key.ident)
         at--;
+    p->is_granted = true;
     for (; at && at < w->publishes + w->publishes_n && at->ident == key.ident && p->tries_left; at++)
         topic_trial_use(p, "publish", at->kind, bytes_of(at->topic, at->topic_n));
     topic_trial_entries(p, ACL_PUBLISH);
@@ -226,9 +227,11 @@ static void publishes_judge(const struct census *w, struct topic_trial *p, const
 static void subscriptions_judge(struct topic_trial *p, const struct session *s)
 {
     bool has_lost = false;
-    for (uint32_t i = 0; i < s->subs_n && p->tries_left; i++)
+    for (uint32_t i = 0; i < s->subs_n && p->tries_left; i++) {
+        p->is_granted = s->subs[i]->is_granted;
         has_lost |= topic_trial_subscription(p, s->subs[i]->qos,
                                              mount_off(s->mount, route_filter(s->subs[i]->route)));
+    }
     if (has_lost && s->q && !s->conn)
         trial_rows_add(&p->trial->rows,
                        (struct row_key){.kind = ROW_QUEUED_DENIED, .name = p->client->who.listener},
@@ -242,6 +245,7 @@ static void will_judge(struct topic_trial *p, const struct known_client *k)
     const struct session *s = k->session;
     const struct msg *m = s->will->msg;
     const struct bytes topic = mount_off(s->mount, delayed_topic(msg_topic(m), own_time_clock(s->shard)));
+    p->is_granted = s->will_granted;
     if (topic_trial_use(p, "will", acl_request(ACL_PUBLISH, m->qos, m->retain), topic) && !k->is_refused)
         trial_count(p->trial, ROW_REFUSED, k->client.who.listener);
 }

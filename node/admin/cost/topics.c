@@ -62,6 +62,8 @@ static enum shift shift_of(struct topic_trial *p, unsigned request, struct bytes
     const enum right before = right_of(p, BEFORE, request, topic), after = right_of(p, AFTER, request, topic);
     if (after == RIGHT_ASKED && (before != after || p->trial->conf->has_acl_server_changed))
         return shift_unknown(p);
+    if (before == RIGHT_ASKED && after == RIGHT_DENIED && !p->is_granted)
+        return shift_unknown(p);
     return before == after ? SHIFT_NONE : after == RIGHT_DENIED ? SHIFT_LOST : SHIFT_GAINED;
 }
 
@@ -189,6 +191,7 @@ void topic_trial_entries(struct topic_trial *p, enum acl_action action)
 {
     static const struct acl_rule of_all_topics;
     uint8_t room[FILLED_BYTES_MAX];
+    p->is_granted = false;
     entry_try(p, &of_all_topics, action, entry_filter(&of_all_topics));
     for (enum side side = 0; side < SIDES; side++)
         for (uint32_t i = p->common_n; i < p->entries_n[side] && p->tries_left; i++) {

@@ -22,6 +22,7 @@ struct topic_trial {
     const struct trial_client *client;
     struct trial_rights sides[SIDES];
     bool counts_unknown; /* false at a leader, which leaves that to the client's node */
+    bool is_granted;     /* if the next topic needs a server's or a plugin's consent, it has that */
     /* topic_trial_begin() sets the fields below. */
     const struct acl_rule *entries[SIDES][TRIAL_ENTRIES_MAX];
     uint32_t entries_n[SIDES];
