@@ -3,21 +3,27 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/fan.h"
+#include "node/admin/replica/replica.h"
 #include "node/kit/hlc.h"
 #include "node/users/device_call.h"
 #include "node/users/device_rules.h"
 #include "node/users/module.h"
 #include "node/users/switch_table.h"
+#include "proto/base/clock.h"
 
 extern const struct api_route api_routes_device_changes[];
+
+enum { UNDO_CATCH_UP_MS = 8000, UNDO_LOOK_MS = 100 };
 
 struct undo {
     struct api_call *call;
     struct api_call *search; /* lists the change on all nodes */
     const json_t *row;       /* the change, in the answer of the search */
+    json_t *silent;          /* the name of a node that has not answered the search */
     struct device_change change;
     struct buffer piece;
     uint64_t below;         /* the stamp of the last piece */
+    uint64_t deadline_ms;   /* monotonic: until when this node may catch up with the piece */
     uint32_t seen, skipped; /* edits */
     bool is_pending;        /* a callback is to come */
     enum err result;
@@ -27,6 +33,7 @@ static void undo_free(void *state)
 {
     struct undo *u = state;
     api_call_free(u->search);
+    json_decref(u->silent);
     device_change_fini(&u->change);
     buffer_fini(&u->piece);
     free(u);
@@ -56,7 +63,39 @@ static bool undo_break(struct api_call *c)
     return false;
 }
 
+static bool is_logged_elsewhere(const struct undo *u)
+{
+    return strcmp(json_str(u->row, "node"), api_node_name(u->call)) != 0;
+}
+
 /* ---- one piece ---- */
+
+/* Returns true if an edit of a piece with this stamp has not reached the registry yet. Among many tombstones,
+ * a name without a record may also be one whose tombstone has gone. */
+static bool edits_are_ahead(const struct registry *r, struct cursor at, uint64_t stamp)
+{
+    for (struct device_edit e; device_edit_read(&at, &e) && e.kind != DEVICE_EDIT_SWITCH;) {
+        const enum registry_kind kind = (enum registry_kind)e.kind;
+        const struct registry_record *m = registry_known(r, kind, e.name);
+        if (!device_state_equals(e.after, device_state_of(m)) &&
+            (m ? m->stamp < stamp
+               : registry_places(r, kind) - registry_count(r, kind) < REGISTRY_TOMBSTONES_MAX / 2))
+            return true;
+    }
+    return false;
+}
+
+/* Repeats the call's step after a pause, until the deadline. */
+static bool catch_up_await(struct undo *u)
+{
+    u->call->step_pause_ms = UNDO_LOOK_MS;
+    if (mono_ms() < u->deadline_ms)
+        return true;
+    api_fail(u->call, 503, "SERVICE_UNAVAILABLE",
+             "This node has not received all of the change %s yet. Undo it by this id, later or on %s.",
+             json_str(u->row, "id"), json_str(u->row, "node"));
+    return false;
+}
 
 static void switch_undo(struct undo *u, const struct device_edit *e)
 {
@@ -125,8 +164,11 @@ static bool piece_undo(struct api_call *c)
     struct undo *u = c->state;
     if (u->piece.n <= 8 || be64_get(u->piece.p) >= u->below || c->api->is_stopping)
         return undo_break(c);
-    u->below = be64_get(u->piece.p);
     const struct cursor edits = cursor_of(bytes_of(u->piece.p + 8, u->piece.n - 8));
+    if (is_logged_elsewhere(u) && edits_are_ahead(c->env->conf.registry, edits, be64_get(u->piece.p)))
+        return catch_up_await(u);
+    c->step_pause_ms = 0;
+    u->below = be64_get(u->piece.p);
     struct cursor first = edits;
     struct device_edit e;
     if (device_edit_read(&first, &e) && e.kind == DEVICE_EDIT_SWITCH) /* it has a piece to itself */
@@ -149,7 +191,8 @@ static void piece_fetch(struct undo *u)
     const char *node = json_str(u->row, "node"), *id = json_str(u->row, "id");
     char request[128];
     u->piece.n = 0;
-    u->is_pending = strcmp(node, api_node_name(u->call)) != 0;
+    u->is_pending = is_logged_elsewhere(u);
+    u->deadline_ms = mono_ms() + UNDO_CATCH_UP_MS;
     snprintf(request, sizeof request, "{\"undo_piece\":{\"id\":\"%s\",\"below\":%llu}}", id,
              (unsigned long long)u->below);
     if (u->is_pending)
@@ -187,11 +230,6 @@ static bool undo_answer(struct api_call *c, const struct undo *u)
 static bool undo_next(struct api_call *c)
 {
     struct undo *u = c->state;
-    u->row = json_array_get(u->search->answer, 0);
-    if (!u->row) {
-        api_fail(c, 404, "NOT_FOUND", "No running node has such a change to undo.");
-        return false;
-    }
     if (u->result != OK || c->api->is_stopping)
         return undo_break(c);
     if (u->seen >= json_int(u->row, "changed", 0))
@@ -200,10 +238,36 @@ static bool undo_next(struct api_call *c)
     return undo_wait(u, piece_undo);
 }
 
+static void on_undo_probed(void *undo)
+{
+    undo_wake(undo, OK);
+}
+
+static bool undo_begin(struct api_call *c)
+{
+    struct undo *u = c->state;
+    u->row = json_array_get(u->search->answer, 0);
+    if (!u->row) {
+        api_fail(c, 404, "NOT_FOUND", "No running node has such a change to undo.");
+        return false;
+    }
+    if (u->silent && !json_str(u->search->query, "id")) {
+        api_fail(c, 503, "SERVICE_UNAVAILABLE",
+                 "%s does not answer, and may have a newer change than %s. Name the change by its id.",
+                 json_string_value(u->silent), json_str(u->row, "id"));
+        return false;
+    }
+    /* The answers to a probe bring the switches up to date. */
+    u->is_pending =
+        is_logged_elsewhere(u) && !c->api->is_stopping && replica_probe(c->api->replica, on_undo_probed, u);
+    return undo_wait(u, undo_next);
+}
+
 static void on_undo_found(void *arg, const json_t *missing)
 {
-    (void)missing; /* the header Covey-Pending names them */
-    undo_wake(arg, OK);
+    struct undo *u = arg;
+    u->silent = json_incref(json_array_get(missing, 0));
+    undo_wake(u, OK);
 }
 
 void device_undo_run(struct api_call *c)
@@ -220,5 +284,5 @@ void device_undo_run(struct api_call *c)
     if (strcmp(api_param(c, 0), DEVICE_CHANGE_LATEST) != 0)
         json_put(u->search->query, "id", json_of_str(api_param(c, 0)));
     fan_run(u->search, on_undo_found, u);
-    undo_wait(u, undo_next);
+    undo_wait(u, undo_begin);
 }

@@ -172,6 +172,7 @@ class Log(DevicesCase):
         for line in (f"devices add anna {HASH}", "devices del anna", "devices switch authentication on"):
             self.assertRegex(first.ask(*line.split()), "^ok")
         first.stop()
+        self.assertIn("covey@n1 does not answer, and may have a newer change", second.ask("devices", "undo"))
         for change in get(second, "/device_changes", "limit=2"):
             self.assertRegex(second.ask("devices", "undo", change["id"]), "^ok")
         await_users(1, second, old)
@@ -183,3 +184,11 @@ class Log(DevicesCase):
         until(lambda: get(first, "/device_changes")[0]["changed"] == 1010, 60, nodes.log)
         self.assertIn("and 990 more", first.ask("devices", "undo"))
         await_users(1, *nodes)
+
+        export = str(pathlib.Path(scratch(), "export"))
+        for line in ("devices switch authorization on", f"export {export}", "devices switch authorization off", "devices del anna"):
+            first.ask(*line.split())
+        for _ in range(2):      # `second` fetches an import's records only after the import has returned
+            first.ask("import", export)
+            self.assertEqual(second.ask("devices", "undo"), "ok\n  switch.authorization: on -> off\n  user.anna: user -> (not there)\n")
+            await_users(0, first, second)
