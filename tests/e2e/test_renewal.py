@@ -46,7 +46,8 @@ class Replacing(PartitionCase, ApiCase):
         renewed = {"cert": pem("alice.pem"), "key": pem("alice.key")}
         self.assertEqual(node.api.call("PUT", "/listeners/ssl:dev/certificate", renewed, dry_run=True).data["cost"], [])
         self.assertTrue(serves(port.number, "server.pem"))
-        self.assertEqual(node.api.put("/listeners/ssl:dev/certificate", renewed).data["not_in_force"], [])
+        for _ in range(2):      # a repetition leaves the undo alone
+            self.assertEqual(node.api.put("/listeners/ssl:dev/certificate", renewed).data["not_in_force"], [])
         self.assertTrue(serves(port.number, "alice.pem"))
         self.assertEqual(node.api.get("/configs/sections").data[0]["value"], {**listener, "ssl_options": {**options, **renewed, "key": "******"}})
         self.ctl(node, "config", "undo", "listeners.ssl.dev")
@@ -73,6 +74,7 @@ class Replacing(PartitionCase, ApiCase):
         self.assertTrue(serves(ports[0].number, "server.pem"))
         undo = self.replace(nodes[0], "alice.pem", "alice.key").split("covey ctl ")[1].split()[:3]
         until(lambda: all(serves(port.number, "alice.pem") for port in ports), WAIT, nodes.log)
+        self.replace(nodes[1], "alice.pem", "alice.key")
         shown = nodes.log() + nodes[0].cli("config", "show").stdout + self.ctl(nodes[0], "config", "list") + self.ctl(nodes[0], "events", "list")
         self.assertNotIn("PRIVATE KEY", shown)
         self.ctl(nodes[1], *undo)

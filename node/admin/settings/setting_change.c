@@ -16,7 +16,7 @@
 
 #include <stdlib.h>
 
-extern const struct api_route api_routes_settings[];
+extern const struct api_route api_routes_settings[], api_routes_certificate[];
 
 struct setting_change {
     struct api_call *call;
@@ -174,7 +174,12 @@ static bool setting_change_store(struct api_call *c)
     changes_note(c, s);
     c->step = setting_change_answer;
     c->is_waiting = c->is_replicated = true;
-    setting_put(c->api->settings, s->key, json_incref(s->state), on_setting_stored, s);
+    /* A renewal hook may run twice, and the undo must still bring the earlier certificate back. */
+    if (c->route == &api_routes_certificate[0] &&
+        json_equal(s->state, setting_state(c->api->settings, s->key)))
+        setting_repeat(c->api->settings, s->key, on_setting_stored, s);
+    else
+        setting_put(c->api->settings, s->key, json_incref(s->state), on_setting_stored, s);
     return true;
 }
 

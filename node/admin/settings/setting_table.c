@@ -280,8 +280,8 @@ static json_t *undo_state_new(const json_t *record)
     return record ? json_incref(json_object_get(record, "now")) : json_pack("{sb}", "unset", true);
 }
 
-void setting_put(struct setting_table *t, const char *key, json_t *state,
-                 void (*done)(void *arg, enum err result), void *arg)
+static void setting_write(struct setting_table *t, const char *key, json_t *state, json_t *before,
+                          void (*done)(void *arg, enum err result), void *arg)
 {
     struct node *node = t->env->conf.node;
     struct change *c = change_new(&t->changes);
@@ -290,15 +290,27 @@ void setting_put(struct setting_table *t, const char *key, json_t *state,
     const struct setting_section *section = setting_member_section(key);
     if (section && section->state_amend)
         state = section->state_amend(state, json_object_get(old, "now"), stamp);
-    json_t *record =
-        json_pack("{sI sI so so}", "stamp", (json_int_t)stamp, "node", (json_int_t)(node_tag(node) >> 1),
-                  "now", state, "before", undo_state_new(old));
+    json_t *record = json_pack("{sI sI so so*}", "stamp", (json_int_t)stamp, "node",
+                               (json_int_t)(node_tag(node) >> 1), "now", state, "before", before);
     CHECK(setting_is_whole(bytes_str(key), record));
     change_add(c, setting_item(key, record), old ? setting_item(key, old) : NULL);
     setting_store(&c->batch, bytes_str(key), record);
     json_put(t->records, key, record);
     setting_table_apply(t);
     change_submit(c, done, arg);
+}
+
+void setting_put(struct setting_table *t, const char *key, json_t *state,
+                 void (*done)(void *arg, enum err result), void *arg)
+{
+    setting_write(t, key, state, undo_state_new(setting_record(t, key)), done, arg);
+}
+
+void setting_repeat(struct setting_table *t, const char *key, void (*done)(void *arg, enum err result),
+                    void *arg)
+{
+    const json_t *old = setting_record(t, key);
+    setting_write(t, key, undo_state_new(old), json_incref(json_object_get(old, "before")), done, arg);
 }
 
 static void setting_revert(void *table, const json_t *now, const json_t *before)

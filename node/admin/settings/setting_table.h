@@ -57,6 +57,9 @@ bool setting_is_set(const json_t *state);
 /* Takes the state. done is called as for change_submit(). */
 void setting_put(struct setting_table *t, const char *key, json_t *state,
                  void (*done)(void *arg, enum err result), void *arg);
+/* Writes the present state of a key again, and keeps the state that its undo brings back. */
+void setting_repeat(struct setting_table *t, const char *key, void (*done)(void *arg, enum err result),
+                    void *arg);
 
 /* ---- defaults that an upgrade has kept ---- */
 
