@@ -9,6 +9,7 @@ covey_module(NAME node_backup SOURCES
   command_backups.c
   command_transfer.c
   expiry.c
+  import_changes.c
   import_cost.c
   job.c
   left_out.c

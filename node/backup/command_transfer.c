@@ -254,6 +254,8 @@ static bool secrets_check(struct call *c, enum dump_type type, struct bytes entr
     bool is_good = secrets_open(c, type, entry, &whole);
     if (is_good && type == DUMP_SETTING)
         setting_import_add(&transfer_of(c)->settings, bytes_of(whole.p, whole.n));
+    else if (is_good && transfer_of(c)->cost)
+        import_cost_add(transfer_of(c)->cost, type, bytes_of(whole.p, whole.n));
     text_fini(&whole);
     return is_good;
 }
@@ -273,7 +275,7 @@ static enum err check_piece(struct call *c)
             return ERR_CORRUPT;
         if (transfer_has_secrets(type) && !secrets_check(c, type, entry))
             return ERR_DENIED;
-        if (t->cost)
+        if (t->cost && !transfer_has_secrets(type))
             import_cost_add(t->cost, type, entry);
         bytes += entry.n;
     }

@@ -2,6 +2,8 @@
 #include "node/backup/import_cost.h"
 
 #include "node/admin/settings/setting_cost.h"
+#include "node/admin/settings/setting_table.h"
+#include "node/backup/import_changes.h"
 #include "node/io/devices/registry_store.h"
 #include "node/rights/bans.h"
 #include "node/users/devices.h"
@@ -13,6 +15,7 @@
 struct import_cost {
     struct admin_env *env;
     json_t *change;
+    struct import_changes records;
     struct setting_cost cost;
     bool is_abandoned;
 };
@@ -33,8 +36,25 @@ static void imported_device_note(struct import_cost *i, struct bytes entry)
         return;
     const struct registry_record *now = registry_find(i->env->conf.registry, m.kind, m.name);
     m.lineage = bytes_of(NULL, 0);
-    if (!now || !bytes_eq(now->value, m.value) || now->is_superuser != m.is_superuser)
-        json_push(json_object_get(i->change, "devices"), device_item(&m));
+    if (now && bytes_eq(now->value, m.value) && now->is_superuser == m.is_superuser)
+        return;
+    json_push(json_object_get(i->change, "devices"), device_item(&m));
+    char name[REGISTRY_NAME_MAX + sizeof "client "];
+    snprintf(name, sizeof name, "%s%.*s",
+             m.kind == REGISTRY_OF_CLIENT ? "client "
+             : m.kind == REGISTRY_OF_USER ? "user "
+                                          : "",
+             (int)m.name.n, (const char *)m.name.p);
+    import_changes_note(&i->records, m.kind == REGISTRY_USER ? IMPORTED_DEVICE_USERS : IMPORTED_ACLS,
+                        bytes_str(name), now != NULL);
+}
+
+static void imported_switch_note(struct import_cost *i, enum device_switch s)
+{
+    if (switch_is_on(i->env, s))
+        return;
+    json_put(json_object_get(i->change, "switches"), switch_name(s), json_true());
+    import_changes_note(&i->records, IMPORTED_SWITCHES, bytes_str(switch_name(s)), true);
 }
 
 static void imported_bans_note(struct import_cost *i, struct bytes entry)
@@ -56,8 +76,12 @@ void import_cost_add(struct import_cost *i, enum dump_type type, struct bytes en
         imported_device_note(i, entry);
     else if (type == DUMP_BANS)
         imported_bans_note(i, entry);
-    else if (type == DUMP_SWITCH && !switch_is_on(i->env, switch_find(entry)))
-        json_put(json_object_get(i->change, "switches"), switch_name(switch_find(entry)), json_true());
+    else if (type == DUMP_SWITCH)
+        imported_switch_note(i, switch_find(entry));
+    else if (type == DUMP_RETAINED)
+        import_changes_retained(&i->records, i->env, entry);
+    else if (type >= DUMP_USER && type <= DUMP_SOURCE)
+        import_changes_account(&i->records, i->env, (enum account_kind)(type - DUMP_USER), entry);
 }
 
 static void on_import_counted(void *arg)
@@ -69,6 +93,13 @@ static void on_import_counted(void *arg)
 
 void import_cost_begin(struct import_cost *i, const struct setting_import *settings)
 {
+    const char *key;
+    json_t *state;
+    json_object_foreach (settings->taken, key, state) {
+        const json_t *now = setting_state(i->env->stored_settings, key);
+        if (!json_equal(now, state))
+            import_changes_note(&i->records, IMPORTED_SETTINGS, bytes_str(key), setting_is_set(now));
+    }
     json_object_update(json_object_get(i->change, "settings"), settings->taken);
     setting_cost_begin(&i->cost, i->env->api, json_incref(i->change), on_import_counted, i);
 }
@@ -78,6 +109,7 @@ bool import_cost_put(const struct import_cost *i, bool as_json, struct text *out
     if (i->cost.waiting)
         return false;
     json_t *answer = setting_cost_put(&i->cost, json_object());
+    import_changes_put(&i->records, json_object_get(answer, "cost"));
     if (as_json)
         json_line_put(out, json_incref(answer));
     else
@@ -94,6 +126,7 @@ void import_cost_free(struct import_cost *i)
     if (i->cost.waiting)
         return;
     setting_cost_fini(&i->cost);
+    import_changes_fini(&i->records);
     json_decref(i->change);
     free(i);
 }

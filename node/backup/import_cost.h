@@ -10,7 +10,7 @@
 struct import_cost;
 
 struct import_cost *import_cost_new(struct admin_env *env);
-/* Takes note of a checked entry, if it is a user, an ACL, a switch or a list of bans. */
+/* Takes note of a checked entry, whose secrets are open. */
 void import_cost_add(struct import_cost *i, enum dump_type type, struct bytes entry);
 /* Begins to count, with the settings that the import would take. */
 void import_cost_begin(struct import_cost *i, const struct setting_import *settings);

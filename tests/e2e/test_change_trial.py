@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A dry run tries a change on the known clients and on strangers."""
+import json
 import os
 import unittest
 from typing import Any
 
-from api import PASSWORD, Answer
+from api import PASSWORD, Answer, cheap_hash
 from harness import Node, Raw, released, until
 from test_change_cost import WAIT, CostCase, bridge
 from test_cluster_sections import pem, tls
@@ -12,6 +13,7 @@ from test_kept_defaults import RELEASE_0_4_0
 from wire import SESSION_EXPIRY, Will
 
 DENIED = 0x87
+HASH = cheap_hash().decode()
 STORED = [(SESSION_EXPIRY, 600)]
 
 
@@ -45,14 +47,16 @@ class Trials(CostCase):
 
     def test_tenants_refuse_clients_and_move_their_topics(self) -> None:
         node = self.api_node({"authentication.built_in_database": True, "listeners.ws.default.client_attrs": "{}",
-                              "bridges": {"up": bridge(1, out=["plant/#"])}})
+                              "bridges": {"up": bridge(1, out=["plant/#"])}, "shared_groups": {"jobs": {"keep_filters": ["plant/#"]}}})
         for name in ("plain", "anna@acme"):
             self.ctl(node, "devices", "add", name, PASSWORD)
         for name, topic in (("hot", "plant/+"), ("all", "#"), ("ready", "tenants/+/plant/#")):
             self.assertEqual(node.api.post("/rules", {"id": name, "sql": f'SELECT * FROM "{topic}"', "actions": []}).status, 201)
         self.ctl(node, "history", "create", "past", "plant/#")
+        worker = self.login(node, "here", "plain")
+        worker.subscribe("$share/jobs/plant/#", 1)
+        until(lambda: "plant/#" in node.ask("shared_groups", "list"), WAIT, node.log)
         self.login(node, "away", "plain").disconnect()
-        self.login(node, "here", "plain")
         self.login(node, "anna", "anna@acme").publish("plant/1", b"on", qos=1, retain=True)
         self.connected(node, "backend", connect={"username": "plain", "password": PASSWORD.encode()}, ws=True, timeout=WAIT).subscribe("plant/+/x")
         until(lambda: "$bridge/up" in node.ask("subscriptions", "list"), WAIT, node.log)
@@ -62,16 +66,19 @@ class Trials(CostCase):
         self.assertEqual(found(self.dry_run(node.api, "PUT", "mqtt.client_attrs", tenants)), {
             "clients_disconnected tcp:default": ["anna", "here"], "clients_refused tcp:default": ["away", "here"],
             "sessions_left_behind client_attrs": ["anna"], "clients_remounted tcp:default": ["anna"],
-            "subscription_traffic_lost plant/+/x": ["backend"], "rule_traffic_lost hot plant/+": 1,
+            "subscription_traffic_lost plant/+/x": ["backend"], "rule_traffic_lost hot plant/+": 1, "group_traffic_lost jobs plant/#": 1,
             "bridge_traffic_lost up plant/#": ["$bridge/up"], "history_traffic_lost past plant/#": 1, "retained_hidden tcp:default": 1})
         self.ctl(node, "config", "set", "mqtt.client_attrs", tenants)
         self.assertEqual([self.code(node, username=name, password=PASSWORD.encode()) for name in ("plain", "anna@acme")], [DENIED, 0])
         self.assertEqual(found(self.dry_run(node.api, "PUT", "listeners.ws.default.all_tenants", "false")), {
             "clients_disconnected ws:default": ["backend"], "rights_lost tenants/+/# publish": ["backend"],
             "rights_lost tenants/+/# subscribe": ["backend"]})
-        self.assertIn("strangers_admitted tcp:default other_tenant", found(self.dry_run(node.api, "DELETE", "mqtt.client_attrs")))
+        self.assertEqual([row for row in found(self.dry_run(node.api, "DELETE", "mqtt.client_attrs")) if "tenant" in row and "tcp:default" in row],
+                         ["tenants_ended tcp:default", "strangers_admitted tcp:default no_tenant"])
         gone = node.api.delete("/authentication/password_based:built_in_database/users/plain", dry_run=True)
         self.assertEqual(found(gone), {"clients_disconnected ws:default": ["backend"], "clients_refused ws:default": ["backend"]})
+        self.put(node, "listeners.ws.default.all_tenants", "false")
+        self.assertIn("strangers_admitted ws:default other_tenant", found(self.dry_run(node.api, "PUT", "listeners.ws.default.all_tenants", "true")))
 
     def test_an_import_on_three_nodes_counts_each_client_once(self) -> None:
         nodes, api = self.api_cluster(with_http=(0,), settings={"node.workers": 4, "authorization.built_in_database": True})
@@ -97,7 +104,9 @@ class Trials(CostCase):
             "clients of the listener tcp:default that are disconnected: 1",
             "clients of the listener tcp:default that may be refused at their next login: 2",
             "clients that get a stricter mqtt.max_topic_levels at their next login: 7",
-            "clients that subscribe to commands/${clientid}/reset and lose it: 6", "clients that publish to sensors/${clientid} and lose it: 1",
+            "clients that subscribe to commands/${clientid}/reset and lose it: 6", "clients that publish to sensors/${clientid} and lose it: at least 1",
+            "ACLs that are replaced by the file's: 1 (user fleet); to undo it: devices undo",
+            "settings that are added or come back: 1 (mqtt.max_topic_levels); to undo it: config undo KEY",
             "clients that lose their will on sensors/gone: 1", "clients that lose the right to subscribe to commands/+/reset: 7",
             "clients that lose the right to publish to sensors/#: 7", "clients that gain the right to publish to debug/#: 7"}
 
@@ -112,6 +121,34 @@ class Trials(CostCase):
         self.ctl(first, "import", export)
         devices[0].publish("debug/a", qos=1, expect=(0, 0x10))
         devices[0].publish("sensors/d0", qos=1, expect=(DENIED,))
+
+    def test_an_import_names_what_it_brings_back(self) -> None:
+        node = self.api_node()
+        export, client = os.path.join(node.dir, "export"), self.connected(node, timeout=WAIT)
+
+        def change(retained: dict[str, bytes], *lines: str) -> list[tuple[Any, ...]]:
+            for topic, payload in retained.items():
+                client.publish(topic, payload, qos=1, retain=True, expect=(0, 0x10))
+            for line in lines:
+                node.ask(*line.split())
+            rows = json.loads(node.ask("import", export, "--dry-run", "--json"))["cost"]
+            self.assertEqual(node.ask("import", export, "--dry-run").splitlines()[1:], [f"Cost: {row['text']}" for row in rows])
+            return [(row["kind"].removeprefix("records_"), row["name"], *row["names"], row["undo"]) for row in rows]
+        node.ask("rules", "create", "r", 'SELECT * FROM "a"')
+        hook = {"type": "http", "name": "hook", "url": f"http://127.0.0.1:{self.free_port()}", "headers": {"authorization": "secret"}, "enable": False}
+        self.assertEqual(node.api.post("/connectors", hook).status, 201)
+        self.assertEqual(change({"same": b"1", "newer": b"1", "gone": b"1"}, f"admins add eve {HASH}", "api_keys add k viewer",
+                                f"devices add anna {HASH}", f"devices add bob {HASH}", "acl add allow client c all a",
+                                "config set mqtt.max_inflight 9", f"export {export}"), [])
+        self.assertEqual(node.api.delete("/connectors/http:hook").status, 204)
+        self.assertEqual(change({"same": b"1", "newer": b"2", "gone": b""}, "admins del eve", "api_keys del k", "rules disable r", "devices del bob",
+                                f"devices passwd anna {HASH[:-8]}AAAAAAAA", "acl add allow client c all b", "config set mqtt.max_inflight 8"), [
+            ("added", "admins", "eve", None), ("added", "api_keys", "k", None), ("replaced", "rules", "r", None), ("added", "connectors", "http:hook", None),
+            ("added", "device_users", "bob", "devices undo"), ("replaced", "device_users", "anna", "devices undo"),
+            ("replaced", "acls", "client c", "devices undo"), ("replaced", "settings", "mqtt.max_inflight", "config undo KEY"),
+            ("added", "retained", "gone", None), ("replaced", "retained", "newer", None)])
+        self.assertIn("Cost: API keys that are added or come back: 1 (k); no undo\n", node.ask("import", export, "--dry-run"))
+        self.assertEqual(change({}, f"import {export}"), [])
 
     def test_nodes_that_are_too_old_or_down_are_named(self) -> None:
         nodes = self.cluster(2, start=False)

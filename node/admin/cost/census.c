@@ -280,6 +280,9 @@ static void traffic_judge(struct trial *t, const struct session *s, const struct
                 &t->rows,
                 (struct row_key){ROW_BRIDGE_TRAFFIC, bytes_of(s->id + prefix_n, s->id_n - prefix_n), filter},
                 1);
+        else if (client_id_is_backlog(session_id(s)))
+            trial_rows_add(&t->rows,
+                           (struct row_key){ROW_GROUP_TRAFFIC, route_group(s->subs[i]->route), filter}, 1);
         else
             trial_count(t, ROW_SUBSCRIPTION_TRAFFIC, filter);
     }
@@ -319,6 +322,10 @@ static void slice_judge(struct shard *sh, void *census)
         const uint32_t place = (uint32_t)((uint64_t)w->at++ * PLACES_STRIDE % w->places_n);
         const struct session *s = place < w->sessions_n ? slotmap_at(&sh->session_slots, place)
                                                         : slotmap_at(&sh->proxy_slots, place - w->sessions_n);
+        if (s && client_id_is_backlog(session_id(s)) && !session_is_inactive(s)) {
+            trial_rows_turn(&w->trial->rows, bytes_of(NULL, 0));
+            traffic_judge(w->trial, s, NULL);
+        }
         if (!s || session_is_hidden(s) || session_is_inactive(s) || (s->is_proxy && !s->conn))
             continue;
         session_judge(w, s);

@@ -31,6 +31,7 @@ static const struct {
     [ROW_RULE_TRAFFIC] = {"rule_traffic_lost", "topic", false},
     [ROW_BRIDGE_TRAFFIC] = {"bridge_traffic_lost", "topic", false},
     [ROW_HISTORY_TRAFFIC] = {"history_traffic_lost", "topic", false},
+    [ROW_GROUP_TRAFFIC] = {"group_traffic_lost", "topic", false},
     [ROW_RETAINED_HIDDEN] = {.name = "retained_hidden"},
     [ROW_LOGIN_UNKNOWN] = {.name = "login_unknown"},
     [ROW_RIGHTS_UNKNOWN] = {.name = "rights_unknown"},
@@ -151,7 +152,7 @@ static json_t *topic_text(enum row_kind kind, const char *topic, const char *act
                          : json_sprintf("clients that lose the right to subscribe to %s: %lld", topic, n);
     if (strcmp(action, "will") == 0)
         return json_sprintf("clients that lose their will on %s: %lld", topic, n);
-    return publishes ? json_sprintf("clients that publish to %s and lose it: %lld", topic, n)
+    return publishes ? json_sprintf("clients that publish to %s and lose it: at least %lld", topic, n)
                      : json_sprintf("clients that subscribe to %s and lose it: %lld", topic, n);
 }
 
@@ -172,7 +173,8 @@ static json_t *row_text(enum row_kind kind, const char *name, const char *detail
     case ROW_ADMITTED:
         return json_sprintf("clients of the listener %s that could log in again: %lld", name, n);
     case ROW_REMOUNTED:
-        return json_sprintf("clients of the listener %s that get another mountpoint: %lld", name, n);
+        return json_sprintf("sessions of the listener %s whose clients get another mountpoint: %lld", name,
+                            n);
     case ROW_SUBSCRIPTION_TRAFFIC:
         return json_sprintf(
             "subscribers of %s that get nothing more from clients with a new mountpoint: %lld", name, n);
@@ -183,6 +185,9 @@ static json_t *row_text(enum row_kind kind, const char *name, const char *detail
                             detail);
     case ROW_HISTORY_TRAFFIC:
         return json_sprintf("the history %s no longer gets %s from clients with a new mountpoint", name,
+                            detail);
+    case ROW_GROUP_TRAFFIC:
+        return json_sprintf("the work queue %s no longer gets %s from clients with a new mountpoint", name,
                             detail);
     case ROW_RETAINED_HIDDEN:
         return json_sprintf("retained messages that clients of the listener %s no longer see: %lld", name, n);

@@ -22,6 +22,7 @@ enum row_kind {
     ROW_RULE_TRAFFIC,
     ROW_BRIDGE_TRAFFIC,
     ROW_HISTORY_TRAFFIC,
+    ROW_GROUP_TRAFFIC,
     ROW_RETAINED_HIDDEN,
     ROW_LOGIN_UNKNOWN,
     ROW_RIGHTS_UNKNOWN,
@@ -30,7 +31,7 @@ enum row_kind {
 #define ROW_KIND_WORDS                                                                                  \
     "strangers_admitted|topics_lost|queued_messages_denied|rights_lost|topics_gained|clients_admitted|" \
     "clients_remounted|subscription_traffic_lost|rule_traffic_lost|bridge_traffic_lost|"                \
-    "history_traffic_lost|retained_hidden|login_unknown|rights_unknown"
+    "history_traffic_lost|group_traffic_lost|retained_hidden|login_unknown|rights_unknown"
 
 enum { ROW_CLIENTS_MAX = 50, ROW_TOPICS_MAX = 30 /* of one kind; further ones have the name "..." */ };
 

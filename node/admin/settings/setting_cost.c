@@ -205,11 +205,24 @@ static void counted_clients_name(json_t *rows, const struct trial_rows *found)
     json_decref(named);
 }
 
+/* A listener's row tenants_ended says already that its clients reach other tenants. */
+static void repeated_rows_drop(json_t *found, const json_t *counts)
+{
+    const json_t *ended = json_object_get(counts, cost_kind_name(COST_TENANTS_ENDED));
+    for (size_t i = json_array_size(found); i-- > 0;) {
+        const json_t *row = json_array_get(found, i);
+        if (bytes_eq(json_bytes(row, "stranger"), bytes_str("other_tenant")) &&
+            json_object_get(ended, json_str(row, "name")))
+            json_array_remove(found, i);
+    }
+}
+
 json_t *setting_cost_put(const struct setting_cost *cost, json_t *answer)
 {
     json_t *rows = setting_cost_rows(cost->counts),
            *found = trial_rows_json(&cost->rows, ROW_STRANGERS, ROW_LOGIN_UNKNOWN);
     counted_clients_name(rows, &cost->rows);
+    repeated_rows_drop(found, cost->counts);
     json_array_extend(rows, found);
     json_decref(found);
     json_put(answer, "dry_run", json_true());
