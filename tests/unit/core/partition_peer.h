@@ -120,12 +120,17 @@ static inline void frame_send(void)
 #define PEER_SEND(name, id, ...) \
     (message_##name##_put(&t.frame, id, &(MESSAGE_TYPE(name)){__VA_ARGS__}), frame_send())
 
-/* The peer announces that it leads partition 1, which has a subscriber of u. */
-static inline void peer_lead(void)
+/* The peer announces that it leads a partition, which has a subscriber of u. */
+static inline void peer_lead_of(uint32_t partition)
 {
     static const char route[] = "\0\0\0\0\0\0\1u\0\0";
-    PEER_SEND(routes, 1, .partition = 1, .announcement = 1, .group_id = 1,
+    PEER_SEND(routes, 1, .partition = partition, .announcement = 1, .group_id = 1,
               .routes = bytes_of(route, sizeof route - 1));
+}
+
+static inline void peer_lead(void)
+{
+    peer_lead_of(1);
 }
 
 /* The client's packets have topics of one letter, and the packet id 1. */

@@ -222,6 +222,50 @@ static void the_next_leader_deletes_a_draft(void **state)
     assert_int_equal(store_count(t.rows, STORE_HANDOFF) + store_count(t.rows, STORE_PIECES), 0);
 }
 
+/* ---- a handover ---- */
+
+static void on_resign(void *ctx, const struct leadership *by, enum err cause)
+{
+    (void)ctx, (void)by;
+    assert_int_equal(cause, OK);
+}
+
+/* The client has published an image for partitions 1 and 2, which answer no part. */
+static void a_handover_leaves_one_record_for_all_unfinished_blobs(void **state)
+{
+    static const struct replicator replicator = {.submit = on_submit, .resign = on_resign};
+    (void)state;
+    t.b->node->conf.partitions.replicator = &replicator;
+    t.b->node->conf.partitions.count = 3;
+    peer_lead_of(2);
+    image_publish('u', 1, 100);
+    commit();
+    partition_hand_over(t.b->sh, &lead);
+    turn();
+    assert_false(packet_was_sent(PACKET_PUBACK));
+    assert_non_null(t.batch);
+    struct store *rows = store_mem_clone(t.rows); /* the leader closes its own */
+    assert_int_equal(store_commit(rows, &(const struct store_batch *){t.batch}, 1), OK);
+    commit();
+    assert_true(packet_was_sent(PACKET_PUBACK));
+    assert_int_equal(broker_count(t.b, C_PARTITIONS_HANDED_OVER), 1);
+    assert_int_equal(store_count(rows, STORE_HANDOFF), 1);
+
+    t.rows = rows;
+    leader_change();
+    store_close(rows);
+    for (int i = 0; i < 2 * PARTS; i++)
+        part_ack(false);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(store_count(t.rows, STORE_HANDOFF), 1);
+        const struct shard_message m = sent_take(MESSAGE_PUBLISH, 0);
+        assert_true(m.publish.has_blob && m.publish.envelope.once);
+        PEER_SEND(answer, m.id, .number = m.publish.number);
+        commit();
+    }
+    assert_int_equal(store_count(t.rows, STORE_HANDOFF), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -239,6 +283,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_next_leader_sends_a_record_that_was_stored_in_parts, parts_setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(the_next_leader_deletes_a_draft, parts_setup, teardown),
+        cmocka_unit_test_setup_teardown(a_handover_leaves_one_record_for_all_unfinished_blobs, parts_setup,
+                                        teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -76,3 +76,48 @@ void blob_sender_cancel(struct send_queue *q)
         SEND(q->source->shard, &q->end, blob_part, .part = bytes_str(""));
     blob_sender_end(q);
 }
+
+/* The unsent entry of a message, if it is in memory only; else NULL. q may be NULL. */
+static struct entry *unstored_entry_find(const struct send_queue *q, const struct stream_message *m)
+{
+    if (!q || !q->unsettled)
+        return NULL;
+    list_each (at, &q->unsent)
+        if (entry_of(at)->m == m && entry_of(at)->is_unsettled && !entry_of(at)->record)
+            return entry_of(at);
+    return NULL;
+}
+
+static void large_message_spill(struct source *s, const struct stream_message *m)
+{
+    struct entry *entries[PARTITIONS_MAX];
+    struct destinations to = {0};
+    bool was_sent = false;
+    for (uint32_t i = 0; i < PARTITIONS_MAX; i++) {
+        entries[i] = unstored_entry_find(s->send_queues[i], m);
+        to.partitions |= (uint64_t)(entries[i] != NULL) << i;
+        was_sent |= entries[i] && entries[i]->was_sent;
+    }
+    struct outbox_record *record = outbox_put(s, m, &to, was_sent);
+    for (uint32_t i = 0; i < PARTITIONS_MAX; i++) {
+        if (!entries[i])
+            continue;
+        COUNT(s->shard, STREAM_SPILLED);
+        entries[i]->record = record;
+        record->refs++;
+        outbox_await(s, entry_take_pending(s->send_queues[i], entries[i]));
+    }
+    outbox_unref(s, record);
+}
+
+void blob_sender_spill(struct send_queue *q)
+{
+    if (!q->unsettled || q->destination >= DESTINATION_NODE)
+        return;
+    list_each (at, &q->unsent) {
+        const struct entry *e = entry_of(at);
+        if (e->is_unsettled && !e->record &&
+            blob_needs_parts(q->source->shard, e->m->msg->payload_n, e->m->partitions))
+            large_message_spill(q->source, e->m);
+    }
+}

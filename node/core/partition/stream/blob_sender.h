@@ -22,4 +22,8 @@ void blob_sender_on_ack(struct send_queue *q, const struct message_blob_ack *m);
 void blob_sender_end(struct send_queue *q);
 void blob_sender_cancel(struct send_queue *q);
 
+/* Moves the large unsent messages into the outbox, because a handover has no time for their parts. All
+ * partitions that still lack a message share one record, so the batch has its payload once. */
+void blob_sender_spill(struct send_queue *q);
+
 #endif

@@ -23,4 +23,14 @@ static inline struct entry *entry_of(const struct list *link)
     return container_of((struct list *)(uintptr_t)link, struct entry, link);
 }
 
+/* Marks an unsettled entry as settled. Returns the publisher's reference, which may be NULL. */
+static inline struct pending *entry_take_pending(struct send_queue *q, struct entry *e)
+{
+    struct pending *pending = e->pending;
+    q->unsettled--;
+    e->is_unsettled = false;
+    e->pending = NULL;
+    return pending;
+}
+
 #endif

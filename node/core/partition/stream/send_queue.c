@@ -262,12 +262,9 @@ static void entry_spill(struct send_queue *q, struct entry *e, struct pending *p
 /* Ends the publisher's wait for an entry, by a spill or by a failure. */
 static void entry_settle(struct send_queue *q, struct entry *e)
 {
-    struct pending *pending = e->pending;
     if (!e->is_unsettled || (e->m->is_patient && !send_queue_may_spill(q)))
         return;
-    q->unsettled--;
-    e->is_unsettled = false;
-    e->pending = NULL;
+    struct pending *pending = entry_take_pending(q, e);
     if (e->record || !send_queue_may_spill(q)) {
         if (!e->record)
             overdue_note(q->source->shard,
@@ -326,16 +323,9 @@ bool send_queue_has_older(const struct send_queue *q, uint64_t time_ms)
     return !list_is_empty(&q->unsent) && first_of(&q->unsent)->since_ms <= time_ms;
 }
 
-/* Whether the only unsent message is being sent in parts, and is in no outbox. It counts as sent. */
-static bool send_queue_only_sends_blob(const struct send_queue *q)
-{
-    return q->blob.payload_n && q->unsent.next == q->unsent.prev && !first_of(&q->unsent)->record &&
-           !send_queue_is_paused(q);
-}
-
 bool send_queue_is_answered(const struct send_queue *q)
 {
-    return list_is_empty(&q->sent) && !send_queue_only_sends_blob(q);
+    return list_is_empty(&q->sent);
 }
 
 void send_queue_tick(struct send_queue *q)
@@ -355,8 +345,9 @@ static bool entry_may_spill_qos0(const struct send_queue *q, const struct entry 
 
 void send_queue_spill(struct send_queue *q)
 {
-    if (list_is_empty(&q->unsent) || send_queue_only_sends_blob(q))
+    if (list_is_empty(&q->unsent))
         return;
+    blob_sender_spill(q);
     send_queue_settle(q); /* with the unanswered messages, or the outbox would have newer ones only */
     list_each (at, &q->unsent)
         if (entry_may_spill_qos0(q, container_of(at, struct entry, link)))
