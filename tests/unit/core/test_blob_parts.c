@@ -3,6 +3,7 @@
 #include "tests/unit/core/partition_peer.h"
 
 #include "node/core/partition/stream/entry.h"
+#include "node/core/partition/tunnel/state.h"
 #include "node/core/session/blobs.h"
 #include "proto/rpc/version.h"
 
@@ -230,18 +231,23 @@ static void on_resign(void *ctx, const struct leadership *by, enum err cause)
     assert_int_equal(cause, OK);
 }
 
+static void notice_give(void)
+{
+    static const struct replicator replicator = {.submit = on_submit, .resign = on_resign};
+    t.b->node->conf.partitions.replicator = &replicator;
+    partition_hand_over(t.b->sh, &lead);
+    turn();
+}
+
 /* The client has published an image for partitions 1 and 2, which answer no part. */
 static void a_handover_leaves_one_record_for_all_unfinished_blobs(void **state)
 {
-    static const struct replicator replicator = {.submit = on_submit, .resign = on_resign};
     (void)state;
-    t.b->node->conf.partitions.replicator = &replicator;
     t.b->node->conf.partitions.count = 3;
     peer_lead_of(2);
     image_publish('u', 1, 100);
     commit();
-    partition_hand_over(t.b->sh, &lead);
-    turn();
+    notice_give();
     assert_false(packet_was_sent(PACKET_PUBACK));
     assert_non_null(t.batch);
     struct store *rows = store_mem_clone(t.rows); /* the leader closes its own */
@@ -266,6 +272,24 @@ static void a_handover_leaves_one_record_for_all_unfinished_blobs(void **state)
     assert_int_equal(store_count(t.rows, STORE_HANDOFF), 0);
 }
 
+static void a_handover_does_not_wait_for_the_window_of_a_transfer(void **state)
+{
+    struct partitions *all = t.b->sh->partitions;
+    (void)state;
+    t.b->node->conf.partitions.payloads = PAYLOAD_CONF_DEFAULT;
+    t.b->node->conf.partitions.payloads.window_bytes = BLOB_PIECE_BYTES;
+    all->links[PEER].features |= RPC_FEATURE_SHARED_PAYLOADS;
+    container_of(all->tunnels.all.next, struct tunnel, end.link)->conn.is_delegated = 1;
+    image_publish('t', 1, 100);
+    commit();
+    assert_int_not_equal(sent_take(MESSAGE_PAYLOAD_PIECE, 0).id, 0);
+    assert_int_equal(sent_take(MESSAGE_SHARED_PUBLISH, 0).id, 0);
+    notice_give();
+    commit();
+    assert_int_equal(sent_take(MESSAGE_SHARED_PUBLISH, 0).id, TUNNEL);
+    assert_int_equal(broker_count(t.b, C_PARTITIONS_HANDED_OVER), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -284,6 +308,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(the_next_leader_deletes_a_draft, parts_setup, teardown),
         cmocka_unit_test_setup_teardown(a_handover_leaves_one_record_for_all_unfinished_blobs, parts_setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_handover_does_not_wait_for_the_window_of_a_transfer, parts_setup,
                                         teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

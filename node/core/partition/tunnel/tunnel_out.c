@@ -123,7 +123,8 @@ static bool shared_publish_send(struct tunnel *t, struct shared_publish *p)
         out_move(t, p->before_n, message_packets_put(endpoint_frame(sh, &t->end), t->end.id, &m));
     t->payloads->listed_bytes -= p->before_n;
     p->before_n = 0;
-    if (!transfer_send(sh, x, t->is_closing))
+    /* A leader that hands over has no time for the window, and QoS 0 in its output would be lost. */
+    if (!transfer_send(sh, x, t->is_closing || t->partition->handover.stage == HANDOVER_DRAINING))
         return false;
     m.passed = p->passed;
     m.packets.n = x->end.id ? p->head_n : p->head_n + payload_n;
