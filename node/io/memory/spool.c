@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "node/io/access/pool.h"
+#include "proto/base/check.h"
 #include "proto/base/mem.h"
 
 enum {
