@@ -23,6 +23,7 @@ enum {
     KEYS_CHECKED_MAX = 64, /* of a blob that gets more chunks */
     SWEEP_INTERVAL_MS = 1000,
     SWEEP_READS = 1024,
+    SWEEP_BYTES = 4 << 20, /* deleted in an interval, beyond what was written in it */
 };
 
 enum blob_row { BLOB_HEAD, BLOB_PIECE };
@@ -229,6 +230,7 @@ static void blob_put(struct blobs *all, struct store_batch *b, struct blob *blob
         buffer_put(&all->extended, bytes_of(blob->id, BLOB_ID_N));
         return;
     }
+    all->written_kib += blob->payload.n / 1024 + 1;
     blob_pieces_put(b, blob->id, blob->payload);
     COUNT(blob->shard, BLOBS_STORED);
     all->are_absent = false;
@@ -352,6 +354,7 @@ bool blob_writer_append(struct blob_writer *w, struct partition *p, struct bytes
     if (w->assembly && !payload_assembly_put(w->assembly, w->written, part))
         payload_assembly_leave(&w->assembly);
     w->written += part.n;
+    p->persist.blobs.written_kib += part.n / 1024 + 1;
     return true;
 }
 
@@ -413,10 +416,12 @@ struct sweep {
     struct shard *shard;
     struct persist *persist;
     struct store_reader *reader;
-    bool is_local; /* then each shard sweeps its own, and a blob that cannot be judged stays */
+    bool is_local;      /* then each shard sweeps its own, and a blob that cannot be judged stays */
+    int64_t bytes_left; /* that it may delete; its last blob may overdraw them */
 };
 
-static enum err blobs_sweep(const struct sweep *s)
+/* A store reads what it deletes, and its other commits wait meanwhile. So a sweep deletes few bytes. */
+static enum err blobs_sweep(struct sweep *s)
 {
     struct blobs *all = &s->persist->blobs;
     uint8_t from[BLOB_KEY_MAX], key[BLOB_KEY_MAX];
@@ -425,7 +430,7 @@ static enum err blobs_sweep(const struct sweep *s)
         .reader = s->reader, .table = STORE_BLOBS, .prefix = bytes_of(from, PREFIX_N), .behind = behind};
     const bool is_from_start = !be64_get(all->swept); /* no id begins with zeros */
     uint64_t reads = 0;
-    while (reads < SWEEP_READS + 2 * all->chunks_written && store_walk_next(&w)) {
+    while (s->bytes_left > 0 && reads < SWEEP_READS + 2 * all->chunks_written && store_walk_next(&w)) {
         if (w.key.n != behind.n)
             return ERR_CORRUPT;
         memcpy(all->swept, w.key.p + PREFIX_N, BLOB_ID_N);
@@ -439,6 +444,7 @@ static enum err blobs_sweep(const struct sweep *s)
         if (e == OK || blob_ids_have(&all->extended, all->swept)) /* the snapshot may lack the last batch */
             continue;
         COUNT(s->shard, BLOBS_DELETED);
+        s->bytes_left -= be32_get(w.value.p);
         buffer_put(&all->deleted, bytes_of(all->swept, BLOB_ID_N));
         store_batch_del(&s->persist->ops, STORE_BLOBS, w.key);
         store_batch_del_prefix(&s->persist->ops, STORE_BLOBS, blob_key(key, BLOB_PIECE, all->swept));
@@ -453,17 +459,20 @@ static enum err blobs_sweep(const struct sweep *s)
 
 void blobs_tick(struct shard *sh, struct partition *p)
 {
-    const struct sweep s = {sh, p ? &p->persist : &sh->persist, p ? p->reader : sh->reader, !p};
+    struct sweep s = {sh, p ? &p->persist : &sh->persist, p ? p->reader : sh->reader, !p, SWEEP_BYTES};
     struct blobs *all = &s.persist->blobs;
     if (all->are_absent || sh->now_ms < all->sweep_ms || !s.reader || (p && p->failure != OK))
         return;
     all->sweep_ms = sh->now_ms + SWEEP_INTERVAL_MS;
+    s.bytes_left += (int64_t)all->written_kib * 1024;
     enum err e = store_read_begin(s.reader);
     if (e == OK) {
         e = blobs_sweep(&s);
         store_read_end(s.reader);
     }
-    all->chunks_written = 0;
+    if (s.bytes_left < 0)
+        all->sweep_ms += (uint64_t)-s.bytes_left * SWEEP_INTERVAL_MS / SWEEP_BYTES;
+    all->chunks_written = all->written_kib = 0;
     if (p && p->rows_state != ROWS_WAITING)
         p->failure = e;
 }

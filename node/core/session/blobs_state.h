@@ -21,6 +21,7 @@ struct blobs {
     uint64_t chunks_written;     /* since the last sweep, which keeps pace with them */
     uint8_t swept[BLOB_ID_N];    /* the next sweep begins behind this id */
     bool are_absent;             /* the store has none of its own */
+    uint32_t written_kib;        /* of pieces since the last sweep, which keeps pace with them too */
 };
 
 struct payloads {

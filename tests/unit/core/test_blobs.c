@@ -271,6 +271,29 @@ static void a_full_head_is_followed_by_a_second_blob(void **state)
     assert_int_equal(store_count(b->store, STORE_BLOBS), 0);
 }
 
+/* The sweep goes by the lengths in the heads, so these blobs need no pieces. */
+static void large_blobs_are_deleted_one_by_one(void **state)
+{
+    enum { BLOBS = 3, BLOB_BYTES = 8 << 20 };
+    struct broker *b = *state;
+    struct store_batch batch;
+    const struct store_batch *p = &batch;
+    uint8_t id[BLOB_ID_N];
+    store_batch_init(&batch);
+    for (unsigned i = 0; i < BLOBS; i++) {
+        blob_id_make(id, bytes_str(firmware), 0, i);
+        blob_head_put(&batch, id, BLOB_BYTES, bytes_str(""));
+    }
+    assert_int_equal(store_commit(b->store, &p, 1), OK);
+    store_batch_fini(&batch);
+    broker_restart(b);
+    broker_sweep(b);
+    assert_int_equal(store_count(b->store, STORE_BLOBS), BLOBS - 1);
+    for (unsigned i = 0; i < 2 * BLOBS; i++)
+        broker_sweep(b);
+    assert_int_equal(store_count(b->store, STORE_BLOBS), 0);
+}
+
 #define BLOB_TEST(name) cmocka_unit_test_setup_teardown(name, broker_begin, broker_end)
 
 int main(void)
@@ -286,6 +309,7 @@ int main(void)
         BLOB_TEST(a_failed_batch_leaves_the_blob_as_it_was),
         BLOB_TEST(a_head_forgets_the_chunks_that_are_gone),
         BLOB_TEST(a_full_head_is_followed_by_a_second_blob),
+        BLOB_TEST(large_blobs_are_deleted_one_by_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
