@@ -18,6 +18,7 @@ enum {
     UPLOAD_PROGRESS_BYTES = 4096, /* a client has stalled if it sends less within UPLOAD_STALL_TICKS */
     UPLOAD_STALL_TICKS = 5000 / WHEEL_TICK_MS,
     UPLOAD_UNACKED_TICKS = 10000 / WHEEL_TICK_MS, /* a partition without a leader does not stop all uploads */
+    UPLOAD_WINDOW_TICKS = 3000 / WHEEL_TICK_MS,   /* an older packet leaves the window, for the same reason */
     UPLOAD_WAIT_TICKS = 120000 / WHEEL_TICK_MS,
     UPLOAD_SETTLED_A_TURN = 16,
 };
@@ -26,10 +27,10 @@ struct upload {
     struct uploader who;
     struct list wait_link; /* in uploads.queued, uploads.paused or uploads.throttled */
     struct list unacked_link;
-    uint64_t unacked_bytes, overdue_bytes, small_bytes; /* its parts of the sums in struct uploads */
-    uint32_t packet_bytes;                              /* of the last complete large packet */
-    uint32_t small_packet_bytes;                        /* of the largest small one */
-    uint32_t n, need;                                   /* as last given to upload_admit() */
+    uint64_t unacked_bytes, overdue_bytes, window_bytes, small_bytes; /* its parts of the worker's sums */
+    uint32_t packet_bytes;                                            /* of the last complete large packet */
+    uint32_t small_packet_bytes;                                      /* of the largest small one */
+    uint32_t n, need;                                                 /* as last given to upload_admit() */
     uint32_t reserved_bytes;
     uint32_t progress_bytes; /* of the packet, when stall_ticks was 0 */
     uint32_t stall_ticks, wait_ticks, unacked_ticks;
@@ -53,8 +54,9 @@ uint64_t uploads_budget(const struct uploads *s)
 static bool uploads_await_acks(const struct uploads *s)
 {
     const uint64_t overdue_max = memory_part(s, UPLOAD_OVERDUE_PARTS);
-    return s->unacked_bytes - (s->overdue_bytes < overdue_max ? s->overdue_bytes : overdue_max) >
-           memory_part(s, UPLOAD_UNACKED_PARTS);
+    return (s->window_bytes > UPLOAD_WINDOW_BYTES && s->memory->use->limit_bytes) ||
+           s->unacked_bytes - (s->overdue_bytes < overdue_max ? s->overdue_bytes : overdue_max) >
+               memory_part(s, UPLOAD_UNACKED_PARTS);
 }
 
 static void scarcity_update(struct uploads *s)
@@ -100,6 +102,9 @@ static void summand_set(uint64_t *sum, uint64_t *summand, uint64_t bytes)
 static void upload_unacked_set(struct uploads *s, struct upload *u, uint64_t large_bytes,
                                uint64_t small_bytes)
 {
+    const uint64_t window_max = u->unacked_ticks > UPLOAD_WINDOW_TICKS ? 0 : UPLOAD_WINDOW_BYTES;
+
+    summand_set(&s->window_bytes, &u->window_bytes, large_bytes < window_max ? large_bytes : window_max);
     summand_set(&s->unacked_bytes, &u->unacked_bytes, large_bytes);
     summand_set(&s->overdue_bytes, &u->overdue_bytes,
                 u->unacked_ticks > UPLOAD_UNACKED_TICKS ? large_bytes : 0);

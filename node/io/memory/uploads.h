@@ -16,6 +16,9 @@ enum {
     UPLOAD_BYTES_MIN = 32 << 10,      /* a packet up to this size is small */
     UPLOAD_THROTTLED_BYTES = 4 << 10, /* a client with less outstanding is never throttled */
     UPLOAD_BEGUN_BYTES = 8 << 10,     /* a client that has sent less of its packet reserves nothing */
+    /* Small changes wait behind large packets in links and logs, so few of those are under way, however ample
+       the memory is. A client counts with this much at most, and so cannot close the window alone. */
+    UPLOAD_WINDOW_BYTES = 1 << 20,
 };
 
 struct uploads {
@@ -32,6 +35,7 @@ struct uploads {
     uint32_t counted_bytes_min; /* of an input for upload_on_fed() */
     uint64_t reserved_bytes, unacked_bytes;
     uint64_t overdue_bytes;    /* of unacked_bytes */
+    uint64_t window_bytes;     /* of unacked_bytes, see UPLOAD_WINDOW_BYTES */
     uint64_t small_bytes;      /* of unacknowledged small packets */
     uint64_t unmeasured_bytes; /* read since this worker measured the memory */
     bool is_throttling;
