@@ -39,7 +39,7 @@ static void deliver_qos0(struct shard *sh, struct publication *p, struct session
 {
     struct conn *c = s->conn;
     if (c && (likely(conn_has_room(c)) || conn_has_room_for(c, p->m.payload.n)) &&
-        payload_budget_takes_qos0(c, p->m.payload)) {
+        memory_admits_output(s, p->m.payload.n) && payload_budget_takes_qos0(c, p->m.payload)) {
         if (likely(!(c->awaits_commit | p->hold)) || !qos0_wait_add(c, p, how))
             conn_publish(sh, c, p, how);
         return;
@@ -99,9 +99,11 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
     if (!s->q)
         s->q = sendq_new(1);
     struct sendq *q = s->q;
+    /* Without memory a clean session drops the message, and a persistent one sends it from the store. */
+    const bool lacks_memory = s->conn && !memory_admits_output(s, p->m.payload.n) && !p->is_leased;
     bool now = may_now && how->qos && can_send_now(s, p) && payload_budget_admits(s->conn, p->m.payload) &&
-               (!persistent || (!is_held(s, how) && persist_reserve(s)));
-    if (!now && queue_refuses(p, s, how->qos))
+               (!persistent || (!is_held(s, how) && !lacks_memory && persist_reserve(s)));
+    if ((!now || lacks_memory) && queue_refuses(p, s, how->qos))
         return false;
     persistent = persistent && !p->is_leased;
     bool keeps = persistent || POINT_IS_ON(sh, acknowledged) || (p->member && !p->is_leased);
@@ -120,7 +122,7 @@ static inline bool deliver_queued(struct shard *sh, struct publication *p, struc
     if (unlikely(p->member))
         slot_make_job(slot, p);
     if (persistent && how->qos) {
-        slot->hold = p->hold || is_held(s, how);
+        slot->hold = p->hold || is_held(s, how) || lacks_memory;
         slot->handoff = p->handoff;
         q->must_store |= slot->hold;
         slot->pending = publication_wait(p);

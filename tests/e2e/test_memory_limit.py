@@ -73,6 +73,22 @@ class DataLimit(Case):
             reader.close()
         until(lambda: ALARM not in node.ask("alarms"), WAIT, node.log)
 
+    def test_an_image_for_each_slow_device_is_dropped_or_waits_on_disk(self) -> None:
+        node, image = self.limited(), bytes(8 * MB)
+        publisher = self.connected(node, timeout=WAIT)
+
+        def device_with_image(qos: int, expiry: int) -> Raw:
+            device = self.connected(node, props=[(wire.SESSION_EXPIRY, expiry)], timeout=WAIT)
+            device.subscribe(device.id, qos)
+            publisher.publish(device.id, image, 1, expect=(0,) if expiry else (0, 0x97))
+            return device
+
+        clean = [device_with_image(number % 2, 0) for number in range(40)]
+        persistent = [device_with_image(1, 3600) for _ in range(6)]
+        for device in clean:
+            device.close()
+        self.assertTrue(all(device.recv_publish().payload == image for device in persistent))
+
     def test_an_image_for_each_offline_device_waits_on_disk(self) -> None:
         node = self.limited()
         publisher, names = self.connected(node, timeout=WAIT), [f"{number:04}" for number in range(64)]

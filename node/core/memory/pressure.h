@@ -5,6 +5,7 @@
 /* Bounds the sum of what queues and buffers hold, without counting it (decision 135). Each of them may hold
  * only as much as the node has free. So the largest stop growing first, and the small ones go on. */
 
+#include "node/core/publish_out.h"
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "proto/base/check.h"
@@ -32,6 +33,13 @@ static inline bool memory_admits(const struct shard *sh, uint64_t bytes)
 static inline bool memory_admits_inflight(const struct session *s, uint64_t bytes)
 {
     return !session_is_persistent(s) || memory_admits(s->shard, s->q->inflight * bytes);
+}
+
+/* As memory_admits(), for a payload that stays in a connection's output until the client has read it. The
+ * sessions of a partition have the budget of payload_budget.h instead. */
+static inline bool memory_admits_output(const struct session *s, uint32_t payload_n)
+{
+    return likely(payload_n <= OUT_FLOOR) || s->partition || memory_admits(s->shard, payload_n);
 }
 
 /* As memory_admits(), for a CONNECT of this size with its will. */

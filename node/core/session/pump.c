@@ -159,6 +159,11 @@ static bool queue_send(struct session *s)
         }
         if (!memory_admits_inflight(s, slot->msg->payload_n))
             return false;
+        if (!memory_admits_output(s, slot->msg->payload_n)) {
+            queue_unload(s, seq, seq + 1);
+            if (!slot->msg) /* it waits in queue_may_load() */
+                continue;
+        }
         if (!payload_budget_admits(s->conn, msg_payload(slot->msg))) {
             queue_unload(s, seq, seq + 1);
             return false;
