@@ -115,11 +115,8 @@ static void replication_judge(const struct replication_ops *ops, const char *sel
             "most are full, publishers wait",
             (unsigned long long)(s.file.used_bytes >> 20));
     if (s.file.is_slow && !is_found(h, health_alarms[ALARM_DISK_SLOW].name))
-        health_add(
-            h, (struct health_finding){.alarm = &health_alarms[ALARM_DISK_SLOW]},
-            "Several commits were slow; the last one took %llu ms. Nodes with a quicker disk lead in this "
-            "one's place",
-            (unsigned long long)(s.file.commits.commit_us_last / 1000));
+        health_add(h, (struct health_finding){.alarm = &health_alarms[ALARM_DISK_SLOW]},
+                   "Several commits were slow. Nodes with a quicker disk lead in this one's place");
     if (s.state != REPLICATION_SAFE && (s.nodes_n > 1 || s.expect > 1))
         health_add(h, (struct health_finding){.alarm = &health_alarms[ALARM_SESSION_COPIES]}, "Sessions: %s",
                    replication_sentence(sentence, &s));
