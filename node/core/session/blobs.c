@@ -23,7 +23,7 @@ enum {
     KEYS_CHECKED_MAX = 64, /* of a blob that gets more chunks */
     SWEEP_INTERVAL_MS = 1000,
     SWEEP_READS = 1024,
-    SWEEP_BYTES = 4 << 20, /* deleted in an interval, beyond what was written in it */
+    SWEEP_BYTES = 1 << 20, /* deleted in an interval, beyond what was written in it */
 };
 
 enum blob_row { BLOB_HEAD, BLOB_PIECE };

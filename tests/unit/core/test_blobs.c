@@ -274,7 +274,7 @@ static void a_full_head_is_followed_by_a_second_blob(void **state)
 /* The sweep goes by the lengths in the heads, so these blobs need no pieces. */
 static void large_blobs_are_deleted_one_by_one(void **state)
 {
-    enum { BLOBS = 3, BLOB_BYTES = 8 << 20 };
+    enum { BLOBS = 3, BLOB_BYTES = 2 << 20 };
     struct broker *b = *state;
     struct store_batch batch;
     const struct store_batch *p = &batch;
