@@ -59,6 +59,11 @@ function(covey_leave_unoptimised)
     add_compile_options(-O0)
   endif()
 endfunction()
+# The shipped program leaves out the functions that all callers have inlined, and those that only tests call.
+if(NOT COVEY_TESTS AND NOT COVEY_SANITIZE)
+  add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-ffunction-sections>)
+  add_link_options($<$<CONFIG:Release,RelWithDebInfo>:-Wl,--gc-sections>)
+endif()
 # For a library that handles no message: an optimised build makes it small instead of fast.
 function(covey_prefer_size target)
   target_compile_options(${target} PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-Os>)

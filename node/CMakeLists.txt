@@ -35,8 +35,10 @@ foreach(list ${lists})
   endif()
 endforeach()
 add_subdirectory(app)
-covey_prefer_size(node_app)
-covey_prefer_size(node_import)
+foreach(library app import admin_backlog admin_modules admin_nodes admin_settings bridge_admin damage history limits_admin
+    plugins_admin rules_admin rules_editor schema sso tenants user_sources why)
+  covey_prefer_size(node_${library})
+endforeach()
 
 # All libraries of the product, for tests that link what they need of them.
 add_library(covey_all INTERFACE)
