@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 static const char usage[] =
-    "covey-sim-partitions [--from SEED] [--seeds N] [--trace]\n"
+    "covey-sim-partitions [--from SEED] [--seeds N] [--seconds N] [--trace]\n"
     "                     [--nodes N] [--partitions N] [--mixed-shards] [--no-ids] [--blobs] [--histories]\n"
     "                     [--imports | --breaks | --handovers | --mirrors | --sick]\n"
     "\n"
@@ -20,6 +20,7 @@ static const char usage[] =
     "timers, cluster.without_majority, and which kinds of faults there are: changes of leaders;\n"
     "links too; nodes and their disks too; long outages too. Stops at the first finding.\n"
     "Without --nodes there are 3 or 5, and without --partitions 4.\n"
+    "Traffic and faults last 15 simulated seconds, or --seconds. The first fault comes within 2.\n"
     "With --mixed-shards each node has 1, 3, 12 or 20 shards, changing at each start.\n"
     "With --no-ids some clients connect without a client id.\n"
     "With --blobs some payloads are so large that streams send them in parts.\n"
@@ -33,7 +34,7 @@ static const char usage[] =
 
 enum {
     LOCAL_MS = 4000,
-    TRAFFIC_MS = 15000,
+    TRAFFIC_SECONDS = 15,
     SICK_MS = RECOVERY_MS + 10000,
     SLOW_COMMIT_MS = 500,
     SETTLE_MS = 60000,
@@ -47,9 +48,9 @@ struct run run;
 
 static struct {
     uint64_t nodes; /* 0: by the seed */
-    uint64_t partitions;
+    uint64_t partitions, seconds;
     bool has_mixed_shards, has_no_ids, has_histories, has_blobs;
-} options = {.partitions = WORLD_PARTITIONS};
+} options = {.partitions = WORLD_PARTITIONS, .seconds = TRAFFIC_SECONDS};
 
 /* One node is in trouble at a time, or two of five or more. */
 static struct {
@@ -371,7 +372,7 @@ static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
         local_run();
     if (has_sick_node)
         sickness_begin();
-    for (const uint64_t until_ms = run.world->now_ms + (has_sick_node ? SICK_MS : TRAFFIC_MS);
+    for (const uint64_t until_ms = run.world->now_ms + (has_sick_node ? SICK_MS : options.seconds * 1000);
          run.world->now_ms < until_ms; step())
         faults_step();
     run.is_ending = true;
@@ -397,6 +398,7 @@ int main(int argc, char **argv)
     for (int i = 1; i < argc; i++) {
         uint64_t *number = strcmp(argv[i], "--from") == 0         ? &from
                            : strcmp(argv[i], "--seeds") == 0      ? &seeds
+                           : strcmp(argv[i], "--seconds") == 0    ? &options.seconds
                            : strcmp(argv[i], "--nodes") == 0      ? &options.nodes
                            : strcmp(argv[i], "--partitions") == 0 ? &options.partitions
                                                                   : NULL;
