@@ -50,7 +50,7 @@ SCRIPTS = {
     "races": ("tsan", ["-j", "6"], "the same clients against a broker built with ThreadSanitizer"),
     "e2e": ("asan", [], "whole brokers: clients, command line, crashes, disks, TLS"),
     "compat": ("release", [], "a selection of the last release's end-to-end tests, unchanged"),
-    "operator": ("asan", [], "three nodes under traffic while rows, users, settings and members change"),
+    "operator": ("asan", ["-j", "4", "--workers", "4"], "three nodes under traffic while rows, users, settings and members change"),
     "edge": ("asan", ["--edge", "few"], "some of the conformance tests through the edge of replicated sessions"),
     "chaos": ("release", [], "three nodes and all kinds of clients while nodes, links, disks and clocks fail"),
     "fleet": ("release", [], "a day of devices and their back end, on three nodes with the default limits and timeouts"),
@@ -101,7 +101,7 @@ SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke"
 # Stages, each of rows, each of parts. "c" stands for all kinds of C tests.
 WHOLE = [[("tidy", "lint", "model", "programs"), ("c", "tsan", "seeds", "mutants")],
          [("e2e",), ("deploy", "browser", "compat")],
-         [("operator", "chaos"), ("conformance", "races", "edge"), ("fleet",)]]
+         [("operator",), ("conformance", "races", "edge", "chaos"), ("fleet",)]]
 LONG_RUN = [[("build", "programs", "image", "series"), ("models", "all-mutants", "fuzzing", "all-lint")],
             [("costly", "kills", "sizes", "hostile", "workers", "cluster-races", "edges", "features", "moving", "chaos-series",
               "fleet-series", "operator-series", "operator-races", "pictures", "compat-0.4.0", "compat-0.3.0")]]
