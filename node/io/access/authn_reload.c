@@ -76,7 +76,8 @@ enum err authn_salvage(struct authn *a, const struct authn_conf *conf, struct au
 {
     const enum err e = authn_files_salvage(out, a->files, conf, fault);
     pthread_mutex_lock(&a->lock);
-    a->is_stale = e != OK || (*out)->has_broken_file;
+    /* The failed reload may have named another file, which is the broken one. */
+    a->is_stale |= e != OK || (*out)->has_broken_file;
     pthread_mutex_unlock(&a->lock);
     return e;
 }
