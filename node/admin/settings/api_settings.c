@@ -168,6 +168,7 @@ static const struct api_field outcome_fields[] = {
     API_HAS_OF("not_in_force", ARRAY, setting_status_shape,
                "The running nodes that do not follow the change"),
     API_MAY("warning", STRING, "Why the server of a login method or user source has failed its trial"),
+    API_MAY("caution", STRING, "A likely slip in the value, such as a number without its unit"),
     API_MAY("is_set", BOOL, "Whether the cluster would have this setting"),
     API_MAY("value", ANY, "The value that it would have, without secrets"),
     COST_FIELDS,

@@ -55,11 +55,18 @@ static void config_list(struct call *c)
 }
 
 /* An override is the operator's choice. A failure is not, and sets the status. */
+static void setting_warnings_put(struct text *out, const json_t *answer)
+{
+    if (json_str(answer, "warning"))
+        text_printf(out, SETTING_WARNING "%s\n", json_str(answer, "warning"));
+    if (json_str(answer, "caution"))
+        text_printf(out, SETTING_WARNING "%s\n", json_str(answer, "caution"));
+}
+
 void setting_outcome_put(struct call *c, const json_t *answer)
 {
     const json_t *rows = json_object_get(answer, "not_in_force");
-    if (json_str(answer, "warning"))
-        text_printf(&c->out, SETTING_WARNING "%s\n", json_str(answer, "warning"));
+    setting_warnings_put(&c->out, answer);
     text_add(&c->out, json_array_size(rows) ? "stored\n" : "ok\n");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
@@ -106,8 +113,7 @@ void setting_dry_run_put(struct call *c, const struct api_call *result)
         json_line_put(&c->out, json_incref(value));
     else
         text_add(&c->out, "\n");
-    if (json_str(result->answer, "warning"))
-        text_printf(&c->out, SETTING_WARNING "%s\n", json_str(result->answer, "warning"));
+    setting_warnings_put(&c->out, result->answer);
     cost_lines_put(&c->out, result->answer);
 }
 

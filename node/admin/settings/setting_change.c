@@ -72,9 +72,9 @@ static json_t *exceptions_list(struct api_call *c, const struct setting_change *
     return out;
 }
 
-static const char *warning_of(const struct setting_change *s)
+static const char *caution_of(const struct setting_change *s)
 {
-    return s->warning ? s->warning : json_string_value(json_array_get(s->plan.warnings, 0));
+    return json_string_value(json_array_get(s->plan.warnings, 0));
 }
 
 static bool setting_change_answer(struct api_call *c)
@@ -84,7 +84,8 @@ static bool setting_change_answer(struct api_call *c)
         api_fail(c, 503, "SERVICE_UNAVAILABLE", "It cannot be stored: %s.", err_name(s->result));
     else
         api_reply(c, 200,
-                  json_pack("{so ss*}", "not_in_force", exceptions_list(c, s), "warning", warning_of(s)));
+                  json_pack("{so ss* ss*}", "not_in_force", exceptions_list(c, s), "warning", s->warning,
+                            "caution", caution_of(s)));
     return false;
 }
 
@@ -121,10 +122,10 @@ static void dry_run_answer(struct api_call *c, const struct setting_change *s)
     json_t *value = s->is_set ? setting_section_masked(s->state) : NULL;
     if (s->is_set && !value)
         value = json_of_str(setting_shown(s->state));
-    api_reply(
-        c, 200,
-        setting_cost_put(&s->cost, json_pack("{s[] ss* sb sb so*}", "not_in_force", "warning", warning_of(s),
-                                             "dry_run", true, "is_set", s->is_set, "value", value)));
+    api_reply(c, 200,
+              setting_cost_put(&s->cost, json_pack("{s[] ss* ss* sb sb so*}", "not_in_force", "warning",
+                                                   s->warning, "caution", caution_of(s), "dry_run", true,
+                                                   "is_set", s->is_set, "value", value)));
 }
 
 static struct change_plan call_plan(const struct api_call *c, const char *key, json_t *state,
