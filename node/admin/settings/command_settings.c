@@ -54,7 +54,6 @@ static void config_list(struct call *c)
     api_request_named(c, API_GET, "/cluster_settings", NULL, NULL);
 }
 
-/* An override is the operator's choice. A failure is not, and sets the status. */
 static void setting_warnings_put(struct text *out, const json_t *answer)
 {
     if (json_str(answer, "warning"))
@@ -63,6 +62,7 @@ static void setting_warnings_put(struct text *out, const json_t *answer)
         text_printf(out, SETTING_WARNING "%s\n", json_str(answer, "caution"));
 }
 
+/* An override is the operator's choice. A failure is not, and sets the status. */
 void setting_outcome_put(struct call *c, const json_t *answer)
 {
     const json_t *rows = json_object_get(answer, "not_in_force");
