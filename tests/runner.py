@@ -50,7 +50,7 @@ SCRIPTS = {
     "races": ("tsan", ["-j", "6"], "the same clients against a broker built with ThreadSanitizer"),
     "e2e": ("asan", [], "whole brokers: clients, command line, crashes, disks, TLS"),
     "compat": ("release", [], "a selection of the last release's end-to-end tests, unchanged"),
-    "operator": ("asan", ["-j", "4", "--workers", "4"], "three nodes under traffic while rows, users, settings and members change"),
+    "operator": ("asan", ["--workers", "4"], "three nodes under traffic while rows, users, settings and members change"),
     "edge": ("asan", ["--edge", "few"], "some of the conformance tests through the edge of replicated sessions"),
     "chaos": ("release", [], "three nodes and all kinds of clients while nodes, links, disks and clocks fail"),
     "fleet": ("release", [], "a day of devices and their back end, on three nodes with the default limits and timeouts"),
