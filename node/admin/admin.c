@@ -72,6 +72,8 @@ static struct event_base *base_new(void)
     CHECK(conf);
     /* Everything of this loop happens on one thread. */
     event_config_set_flag(conf, EVENT_BASE_FLAG_NOLOCK);
+    /* By the cached time, a timeout that is set at the end of a long call would be over already. */
+    event_config_set_flag(conf, EVENT_BASE_FLAG_NO_CACHE_TIME);
     struct event_base *base = event_base_new_with_config(conf);
     event_config_free(conf);
     return base;
