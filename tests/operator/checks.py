@@ -122,6 +122,7 @@ class Outcome:
     before: Rights
     after: Rights | None    # of a new connection; None: its listener does not answer
     is_disconnected: bool
+    stopping_node: str = ""     # of a persistent client: a node that was handing its sessions over during the dry run
 
 
 def _is_about(row: Mapping[str, Any], right: str) -> bool:
@@ -129,10 +130,11 @@ def _is_about(row: Mapping[str, Any], right: str) -> bool:
     return row["action"] == action and matches(row["name"], f"{area}/{'in' if action == 'subscribe' else 'out'}")
 
 
-def _rights_were_foretold(client: str, verb: str, rows: list[Mapping[str, Any]], changed: Rights, areas: Collection[str], is_known: bool) -> Iterator[Finding]:
+def _rights_were_foretold(client: str, verb: str, rows: list[Mapping[str, Any]], changed: Rights, areas: Collection[str],
+                          known: tuple[str, ...]) -> Iterator[Finding]:
     """A row with a wider filter, such as #, is about the topics that no narrower entry names. So it need not apply to any area."""
-    for right in sorted(changed) if is_known else ():
-        if not any(_is_about(row, right) for row in rows):
+    for right in sorted(changed):
+        if right.startswith(known) and not any(_is_about(row, right) for row in rows):
             yield Finding(8, f"{client} {verb} {right}, and the dry run has not said so")
     for row in rows:
         if (row["kind"] == "topics_lost" or row["name"].startswith(tuple(areas))) and not any(_is_about(row, right) for right in changed):
@@ -148,9 +150,11 @@ def client_was_foretold(dry_run: Mapping[str, Any], client: Outcome, areas: Coll
     for word, has_happened in facts.items():
         if bool(rows(f"clients_{word}")) != has_happened and (is_known or not has_happened):
             yield Finding(8, f"{client.name} is {'' if has_happened else 'not '}{word}, unlike in the dry run")
+    # A session's leader judges its subscriptions.
+    known = () if not is_known else ("publish",) if client.stopping_node in dry_run.get("not_counted", ()) else ("publish", "subscribe")
     if client.after:
-        yield from _rights_were_foretold(client.name, "loses", rows("topics_lost", "rights_lost"), client.before - client.after, areas, is_known)
-        yield from _rights_were_foretold(client.name, "gains", rows("topics_gained"), client.after - client.before, areas, is_known)
+        yield from _rights_were_foretold(client.name, "loses", rows("topics_lost", "rights_lost"), client.before - client.after, areas, known)
+        yield from _rights_were_foretold(client.name, "gains", rows("topics_gained"), client.after - client.before, areas, known)
 
 
 def strangers_were_foretold(dry_run: Mapping[str, Any], listeners: Collection[str], opened: Collection[str]) -> Iterator[Finding]:

@@ -303,6 +303,7 @@ class Operator:
             return {**found, "solo": await self.fleet.of("solo")[0].rights()}      # a new connection lacks the entries of its client id
         running = {member.number for member in self.members()}
         links = {d: d.connection for d in self.fleet.devices if d.connection and d.node() in running}
+        stopping = self.absent.name if self.absent and self.absent.is_alive() else ""
         dry_run = await dry_runs.ask(self.site, node, *route)
         if not is_route(call):
             lines = await dry_runs.lines_of_command(self.site, node, call, body)
@@ -312,10 +313,12 @@ class Operator:
 
         async def observe() -> Iterable[Finding]:
             after = await rights()
-            outcomes = [Outcome(d.name, had, after[d.user], link.lost.is_set()) for d, link in links.items() if (had := before[d.user])]
+            outcomes = [Outcome(d.name, had, after[d.user], link.lost.is_set(), "" if d.plan.clean else stopping)
+                        for d, link in links.items() if (had := before[d.user])]
             findings = [*(finding for outcome in outcomes for finding in checks.client_was_foretold(dry_run, outcome, fleet.AREAS)),
                         *checks.strangers_were_foretold(dry_run, fleet.LISTENERS, await fleet.open_listeners(node) - was_open)]
-            return findings and [Finding(8, f"{call} {body or ''}: {[row['text'] for row in dry_run['cost']]}"), *findings]
+            return findings and [Finding(8, f"{call} {body or ''}: {[row['text'] for row in dry_run['cost']]}, not counted: {dry_run['not_counted']}"),
+                                 *findings]
         await self.eventually(observe)
         self.dry_runs.update(compared=1, costly=bool(dry_run["cost"]), uncertain=bool(dry_run.get("unknown")))
 
