@@ -177,7 +177,7 @@ struct command {
     uint8_t args_min, args_max; /* how many words the node takes, options included */
     unsigned flags;
     void (*run)(struct call *c);
-    /* What a change does, as a pattern for arguments_format(): "delete/Deleted the rule {0}". The past tense
+    /* The change in words, as a pattern for arguments_format(): "delete/Deleted the rule {0}". The past tense
      * is left out if the command's own answer says what was done. */
     const char *does;
     const struct command_question *question; /* a terminal is always asked first */

@@ -20,7 +20,7 @@ enum acl_reach acl_user_reach(const struct acl *a, struct bytes username);
 /* Writes the user's first rules to out, in the order in which they are checked. Returns how many. */
 uint32_t acl_user_rules(const struct acl *a, struct bytes username, const struct acl_rule **out,
                         uint32_t n_max);
-/* The same for all rules that concern a client. */
+/* Writes up to n_max of the rules that concern a client, and returns their number. */
 uint32_t acl_client_rules(const struct acl *a, const struct acl_client *c, const struct acl_rule **out,
                           uint32_t n_max);
 

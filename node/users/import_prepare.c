@@ -11,7 +11,7 @@
  * half-empty pages. */
 enum { STORED_OVERHEAD_BYTES = 48, UNDO_OVERHEAD_BYTES = 36, STORED_FACTOR = 2 };
 
-/* What a dry run has in place of a new hash. No password fits it. */
+/* A dry run has this hash in place of a new one. No password fits it. */
 #define DRY_RUN_HASH \
     "$argon2id$v=19$m=8,t=1,p=1$AAAAAAAAAAAAAAAAAAAAAA$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 

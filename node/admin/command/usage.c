@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What follows from the rows of the commands alone: names, grammars, help, and the answers to unknown words.
- */
+/* Derives names, grammars, help and the answers to unknown words from the commands' rows. */
 #include "node/admin/command.h"
 #include "node/admin/command/listings.h"
 #include "node/admin/module.h"
@@ -151,7 +150,7 @@ static bool is_meant(const char *group, const char *word)
     return is;
 }
 
-/* What is wrong, behind the commands that may have been meant: all of them are longer than a terminal. */
+/* Prints the error after the commands that may have been meant, because those can fill a terminal. */
 static void unknown_put(struct text *out, const char *word, command_usage_fn *put)
 {
     const struct command *m;

@@ -19,7 +19,7 @@
 
 enum side { BEFORE, AFTER, SIDES };
 
-/* What a configuration says about access. */
+/* The parts of a configuration that control access. */
 struct access_conf {
     const struct settings *node;
     const struct io_listener_conf *listeners; /* node->listeners_n of them */

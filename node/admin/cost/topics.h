@@ -34,7 +34,7 @@ struct topic_trial {
 bool topic_trial_begin(struct topic_trial *p);
 /* Counts a topic of the client's messages or of its will, if it is lost. Returns true then. */
 bool topic_trial_use(struct topic_trial *p, const char *action, unsigned request, struct bytes topic);
-/* The same for a subscription, or the parts of it that entries name. */
+/* Counts a lost subscription, or its lost parts that entries name. Returns true if there is one. */
 bool topic_trial_subscription(struct topic_trial *p, unsigned qos, struct bytes filter);
 /* Counts the filters of the client's entries that it loses or gains. Call it last. */
 void topic_trial_entries(struct topic_trial *p, enum acl_action action);

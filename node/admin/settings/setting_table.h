@@ -39,7 +39,7 @@ void setting_table_store_all(const struct setting_table *t, struct store_batch *
 /* Returns the values in the form of setting_file.h, sorted by key. With a key, as they would be if that key
  * had `state`. */
 json_t *setting_values(const struct setting_table *t, const char *key, const json_t *state);
-/* The same for several keys: {KEY: state}, or NULL. */
+/* As setting_values(), for several keys: {KEY: state}, or NULL. */
 json_t *setting_values_with(const struct setting_table *t, json_t *keys);
 /* Returns the values of {KEY: state}, whose keys are all set, in the form of setting_values(). */
 json_t *setting_values_of(json_t *states);

@@ -2,7 +2,7 @@
 #ifndef COVEY_APP_CLI_CONFIRM_H
 #define COVEY_APP_CLI_CONFIRM_H
 
-/* What `covey ctl` says before a change: the dry run, and the question at a terminal. */
+/* The dry run of a command of `covey ctl`, and its question at a terminal. */
 
 #include <stdbool.h>
 

@@ -143,7 +143,7 @@ static int misuse_run(const struct config *conf, const struct ctl_line *line, bo
 
 /* ---- a command ---- */
 
-/* What the command line sends in place of typed values. */
+/* The paths, hashes and texts that are sent in place of typed values. */
 struct replaced_values {
     char files[GRAMMAR_VALUES_MAX][PATH_MAX];
     struct cli_admins password;

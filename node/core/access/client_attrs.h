@@ -33,7 +33,7 @@ bool session_attrs_are_outdated(const struct session *s);
 /* Returns true if a listener's client_attrs, publisher_properties, all_tenants or mountpoint of tenants
  * differ between two settings of a node. */
 bool listeners_attrs_differ(const struct settings *before, const struct settings *after);
-/* The same for one listener, whose clients are then disconnected. */
+/* As listeners_attrs_differ(), for one listener, whose clients are then disconnected. */
 bool listener_is_outdated(const struct settings *old, const struct settings *node);
 /* Returns true if one of these keys of its listener has changed since c was accepted. */
 bool conn_attrs_are_outdated(const struct conn *c);

@@ -2,7 +2,7 @@
 #ifndef COVEY_CORE_MEMORY_QUEUE_MEMORY_H
 #define COVEY_CORE_MEMORY_QUEUE_MEMORY_H
 
-/* What the queues of sessions do when memory is short. A persistent session's messages wait on disk only, and
+/* Shrinks the queues of sessions when memory is short. A persistent session's messages wait on disk only, and
  * are read back as there is room. A clean session has no disk, so it ends if its client is stuck. */
 
 #include "node/core/memory/pressure.h"

@@ -2,8 +2,7 @@
 #ifndef COVEY_CORE_PARTITION_SPOOL_OPS_H
 #define COVEY_CORE_PARTITION_SPOOL_OPS_H
 
-/* What an edge needs of the spool (node/io/memory/spool.h): temporary files with the output of slow clients.
- */
+/* An edge's interface to the spool (node/io/memory/spool.h), which keeps slow clients' output in files. */
 
 #include "node/kit/outbuf.h"
 
