@@ -5,12 +5,12 @@ import itertools
 import os
 import random
 import struct
-import subprocess
 import threading
 
 import backups
 import journal_file
-from harness import Node, scratch, series_size, until, wire
+from harness import Node, series_size, until, wire
+from loop_disk import LoopDisk
 from partitions import PartitionCase
 from programs import RELEASE_0_3_0, released
 
@@ -59,12 +59,8 @@ class JournalFile(PartitionCase):
 
     def test_a_power_cut_under_load_loses_nothing(self) -> None:
         self.needs_covey()
-        image, folder, chance = f"{scratch()}/image", scratch(), random.Random(1)
-        subprocess.run(["mkfs.ext4", "-q", image, "512M"], check=True, capture_output=True)
-        mount = ["mount", "-o", "loop", image, folder]
-        if (done := subprocess.run(mount, capture_output=True, text=True, check=False)).returncode:
-            self.skipTest(f"needs a loop device: {done.stderr.strip()}")
-        self.addCleanup(subprocess.run, ["umount", "-l", folder], check=True)
+        disk = LoopDisk(self, "ext4", 512)
+        folder, chance = disk.folder, random.Random(1)
         node = self.node({"mqtt.max_mqueue_len": 100000}, data=folder)
         self.sessions_make(node)
         formats = set()
@@ -75,11 +71,7 @@ class JournalFile(PartitionCase):
             self.assertFalse(self.publish(node, 50000))
             cut.join()
             node.kill()
-            subprocess.run(["umount", folder], check=True)
-            # A mount namespace of another test may still hold the old file system, which mount would take for the same file.
-            subprocess.run(["cp", "--sparse=always", image, image + ".new"], check=True)
-            os.replace(image + ".new", image)
-            subprocess.run(mount, check=True)
+            disk.remount()
             formats.add(store_format(f"{folder}/store"))
             said = len(node.log())
             self.assert_all_delivered(node.start())
