@@ -362,6 +362,9 @@ class Runner:
             with concurrent.futures.ThreadPoolExecutor(len(rows)) as pool:
                 try:
                     for done in [pool.submit(self.row, steps) for steps in rows]:
+                        # Only this thread runs signal handlers, and a signal that another thread got does not wake it.
+                        while not done.done():
+                            concurrent.futures.wait([done], timeout=0.2)
                         done.result()
                 except BaseException:
                     Job.is_cancelled = True
