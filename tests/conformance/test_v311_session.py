@@ -172,6 +172,7 @@ class Retained(Case):
             pkt = old.recv_publish(topic)
             self.assertEqual((pkt.payload, pkt.qos, pkt.retain), (payload, qos, False))
             kept = ((payload, qos) if payload else None) if retain else kept
+            pub.barrier()       # until the publisher's worker takes its next turn, the message may be on its way to other workers
             new = self.client(version=v)
             new.subscribe(topic, qos=2)
             found = [(p.payload, p.qos) for p in new.barrier() if p.retain or self.fail(p)]
