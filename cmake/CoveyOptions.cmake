@@ -64,7 +64,7 @@ if(NOT COVEY_TESTS AND NOT COVEY_SANITIZE)
   add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-ffunction-sections>)
   add_link_options($<$<CONFIG:Release,RelWithDebInfo>:-Wl,--gc-sections>)
 endif()
-# For a library that handles no message: an optimised build makes it small instead of fast.
+# For a library that no MQTT packet passes through: an optimised build makes it small instead of fast.
 function(covey_prefer_size target)
   target_compile_options(${target} PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-Os>)
 endfunction()

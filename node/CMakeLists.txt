@@ -35,8 +35,8 @@ foreach(list ${lists})
   endif()
 endforeach()
 add_subdirectory(app)
-foreach(library app import admin_backlog admin_modules admin_nodes admin_settings bridge_admin damage history limits_admin
-    plugins_admin rules_admin rules_editor schema sso tenants user_sources why)
+foreach(library app import admin admin_api admin_backlog admin_modules admin_nodes admin_settings backup bridge_admin damage
+    emqx_api history limits_admin plugins_admin rules_admin rules_editor schema sso tenants user_sources why)
   covey_prefer_size(node_${library})
 endforeach()
 
