@@ -26,6 +26,8 @@ enum reason session_unsubscribe(struct session *s, struct bytes filter, const ch
 /* Holds the CONNACK back until the other nodes know this filter, which the session has got while it
  * connected. */
 void subscription_hold_connack(struct conn *c, struct bytes filter);
+/* Releases the caller's reference when the other nodes know the session's routes, as a SUBACK waits for. */
+void session_await_routes(struct session *s, struct pending *p);
 /* Ends a subscription of the session, for good. */
 void subscription_end(struct session *s, struct subscription *sub);
 /* The store failed: subscriptions that the SUBACK would have promised go, its codes become `code`. */

@@ -90,6 +90,14 @@ static void barrier_await(struct session *s, struct pending *p, bool must)
                   &(struct mail){.kind = MAIL_BARRIER, .pending = p, .pick = must});
 }
 
+void session_await_routes(struct session *s, struct pending *p)
+{
+    if (s->partition || s->shard->node->conf.is_clustered)
+        barrier_await(s, p, false);
+    else
+        pending_release(s->shard, p, RC_SUCCESS);
+}
+
 /* A barrier covers all routes before it, and its result does not matter: a CONNACK promises no subscription.
  */
 void subscription_hold_connack(struct conn *c, struct bytes filter)

@@ -7,6 +7,7 @@ from harness import broker, until, variant
 from wire import SESSION_EXPIRY
 
 CLIENTS, SECONDS = 8, 3     # the leaders change every second
+SUBSCRIPTIONS_MAX = 300
 
 
 class OneClient(ApiClusterCase):
@@ -33,6 +34,13 @@ class OneClient(ApiClusterCase):
                 self.assertEqual(edge.ask("clients", "kick", name), "ok\n")
                 clients[i].close()
                 clients[i] = self.connected(edge, name)
+
+        clients[0] = self.connected(edge, names[0], props=[(SESSION_EXPIRY, 600)])
+        added, end = set(), time.monotonic() + SECONDS
+        while time.monotonic() < end and len(added) < SUBSCRIPTIONS_MAX:
+            added.add(topic := f"t/{len(added)}")
+            self.assertEqual(api.post(f"/clients/{names[0]}/subscribe", {"topic": topic}).status, 200)
+        self.assertEqual({row["topic"] for row in api.get(f"/clients/{names[0]}/subscriptions").data}, added)
 
         answer = api.call("GET", "/clients/nobody")
         self.assertEqual((answer.status, sorted(answer.data)), (404, ["code", "message"]))

@@ -25,4 +25,5 @@ covey_module(NAME node_admin_api SOURCES
   columns.c
   message.c
   subject.c
+  subs_wait.c
   DEPS node_admin_nodes node_admin_backlog node_why node_change)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/api/columns.h"
 #include "node/admin/api/subject.h"
+#include "node/admin/api/subs_wait.h"
 #include "node/admin/kit/act.h"
 #include "node/admin/kit/ask.h"
 #include "node/admin/routes.h"
@@ -250,6 +251,7 @@ static void subscribe(struct api_call *c)
     subscribe_one(c, c->body, &a);
     if (!act_failed(c, &a))
         api_reply(c, 200, subscribed(c, &a));
+    subs_wait(c);
 }
 
 /* Those before one that is refused stay. */
@@ -267,6 +269,7 @@ static void subscribe_bulk(struct api_call *c)
         json_push(all, subscribed(c, &a));
     }
     api_reply(c, 200, all);
+    subs_wait(c);
 }
 
 /* What is not subscribed is no error: it is what was wanted. */
@@ -287,6 +290,7 @@ static void unsubscribe(struct api_call *c)
     unsubscribe_one(c, c->body, &a);
     if (!act_failed(c, &a))
         api_reply(c, 204, NULL);
+    subs_wait(c);
 }
 
 static void unsubscribe_bulk(struct api_call *c)
@@ -296,6 +300,7 @@ static void unsubscribe_bulk(struct api_call *c)
         unsubscribe_one(c, json_array_get(c->body, i), &a);
     if (!act_failed(c, &a))
         api_reply(c, 204, NULL);
+    subs_wait(c);
 }
 
 /* ---- the table ------------------------------------------------------------------------------------ */
