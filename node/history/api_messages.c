@@ -33,12 +33,13 @@ static json_t *recorded_row(const struct api_call *c, const struct history_messa
 
 static json_t *recorded_page(const struct api_call *c, const char *name, const struct history_outcome *o)
 {
+    char next[HISTORY_FROM_TEXT_N];
     json_t *rows = json_array();
     struct history_message m;
     for (struct cursor all = cursor_of(buffer_bytes(&o->messages)); history_message_take(&all, &m);)
         json_push(rows, recorded_row(c, &m));
     return json_pack("{so s{ss so sb sb}}", "data", rows, "meta", "history", name, "next",
-                     json_sprintf("@%llu", (unsigned long long)o->position), "hasnext",
+                     json_of_str(history_from_position_text(next, &o->next)), "hasnext",
                      o->end == HISTORY_PAGE_MORE, "gap", o->has_gap);
 }
 

@@ -176,7 +176,7 @@ static bool task_is_over(struct history_change *h, enum history_result early, en
 static bool step_await_recording(struct api_call *c, struct history_change *h)
 {
     const struct history_query now = {
-        .filter = json_bytes(c->body, "topic"), .from = {HISTORY_FROM_AGE, 0}, .limit = 1};
+        .filter = json_bytes(c->body, "topic"), .from = {.kind = HISTORY_FROM_AGE}, .limit = 1};
     enum history_result result;
     if (!h->task)
         h->task = history_task_read(c->env, h->name, &now);

@@ -41,10 +41,10 @@ static bool task_page_add(struct history_task *t, const struct history_page *pag
         t->query.limit--;
     if (page->messages.n)
         buffer_put(&o->messages, page->messages);
-    o->position = page->position;
+    o->next = history_page_next(page);
     o->end = page->end;
     o->has_gap |= page->has_gap;
-    t->query.from = (struct history_from){HISTORY_FROM_POSITION, page->position};
+    t->query.from = o->next;
     return page->end == HISTORY_PAGE_MORE && t->query.limit &&
            buffer_bytes(&o->messages).n < TASK_READ_BYTES && mono_ms() - t->started_ms < TASK_READ_MS;
 }

@@ -18,7 +18,7 @@ struct history_task;
 struct history_outcome {
     enum history_result result;
     struct buffer messages;
-    uint64_t position;
+    struct history_from next;
     enum history_page_end end;
     bool has_gap;
 };

@@ -260,7 +260,8 @@ static void record_view(const struct record *r, uint64_t now_wall_ms, struct mes
     m->expiry_s = m->has_expiry ? expiry_left_s(r->created_ms, r->expires_ms, now_wall_ms) : 0;
 }
 
-bool msg_record_take_view(struct cursor *c, uint64_t now_wall_ms, struct message_in *m, uint64_t *created_ms)
+bool msg_record_take_view(struct cursor *c, uint64_t now_wall_ms, struct message_in *m, uint64_t *created_ms,
+                          uint64_t *origin)
 {
     struct record r;
 
@@ -268,19 +269,16 @@ bool msg_record_take_view(struct cursor *c, uint64_t now_wall_ms, struct message
         return false;
     record_view(&r, now_wall_ms, m);
     *created_ms = r.created_ms;
+    *origin = r.origin;
     return true;
 }
 
 bool msg_record_view(struct bytes record, uint64_t now_wall_ms, struct message_in *m, uint64_t *origin)
 {
     struct cursor c = cursor_of(record);
-    struct record r;
+    uint64_t created_ms;
 
-    if (!record_parse(&c, &r))
-        return false;
-    record_view(&r, now_wall_ms, m);
-    *origin = r.origin;
-    return true;
+    return msg_record_take_view(&c, now_wall_ms, m, &created_ms, origin);
 }
 
 void msg_record_shift(uint8_t *record, uint64_t by_ms)

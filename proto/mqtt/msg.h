@@ -100,7 +100,8 @@ struct msg *msg_record_take(struct cursor *c);
  * known to be as they were written. m->expiry_s is what is left (0: expired). False: not a record. */
 bool msg_record_view(struct bytes record, uint64_t now_wall_ms, struct message_in *m, uint64_t *origin);
 /* Takes the next record from a cursor, and makes a view of it as msg_record_view() does. */
-bool msg_record_take_view(struct cursor *c, uint64_t now_wall_ms, struct message_in *m, uint64_t *created_ms);
+bool msg_record_take_view(struct cursor *c, uint64_t now_wall_ms, struct message_in *m, uint64_t *created_ms,
+                          uint64_t *origin);
 bool msg_record_topic(struct bytes record, struct bytes *topic);
 /* The bytes that a record with an expiry begins with, which tell it from another of the same topic: version,
  * flags, times. */

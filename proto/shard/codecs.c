@@ -327,6 +327,7 @@ CODEC history_read_codec(struct codec *c, struct message_history_read *m)
     body_u32(c, &m->limit);
     body_string(c, &m->name);
     body_string(c, &m->filter);
+    body_optional_u64(c, &m->since_ms);
 }
 
 CODEC history_delete_codec(struct codec *c, struct message_history_delete *m)
@@ -342,6 +343,7 @@ CODEC history_page_codec(struct codec *c, struct message_history_page *m)
     body_u8(c, &m->result);
     body_u8(c, &m->end);
     body_array(c, &m->messages, 1);
+    body_optional_u64(c, &m->since_ms);
 }
 
 /* ---- frames ---- */

@@ -312,7 +312,7 @@ struct message_history_read {
     struct leadership to; /* zeros on a single node */
     struct bytes name, filter;
     uint8_t from_kind, until_kind; /* enum history_from_kind */
-    uint64_t from, until, every_ms;
+    uint64_t from, since_ms, until, every_ms;
     uint32_t limit;
     bool waits;
 };
@@ -325,7 +325,7 @@ struct message_history_page {
     uint8_t result; /* enum history_result */
     uint8_t end;    /* enum history_page_end */
     bool has_gap;
-    uint64_t position;
+    uint64_t position, since_ms;
     struct bytes messages;
 };
 

@@ -246,18 +246,18 @@ class TestThreeNodes(ReaderCase):
         self.assertEqual([int(payload) for _, _, payload in got], list(range(200)))
         nodes.start([lost])
         resumed = take(self.reader(nodes[lost], f"$history/@{got[49][0]}/t/#"), 150)
-        self.assertEqual([(position, payload) for position, _, payload in resumed], [(position, payload) for position, _, payload in got[50:]])
+        self.assertEqual(resumed, got[50:])
 
-    def test_positions_survive_a_crash_a_join_and_a_restore(self) -> None:
-        known: list[tuple[int, bytes]] = []
+    def test_positions_and_times_survive_a_crash_a_join_and_a_restore(self) -> None:
+        known: list[tuple[int, str, bytes]] = []
 
         def check_and_add(node: Node) -> None:
             publisher, reader = self.publisher(node), self.reader(node, "$history/1h/t/#")
-            self.assertEqual([(position, payload) for position, _, payload in take(reader, len(known))], known)
+            self.assertEqual(take(reader, len(known)), known)
             for size in (1, 5000, 300000):
                 publisher.publish("t/a", bytes([len(known)]) * size, 2)
-                known.extend((position, payload) for position, _, payload in take(reader, 1))
-            self.assertEqual(known, sorted(dict(known).items()))
+                known.extend(take(reader, 1))
+            self.assertEqual([m[0] for m in known], sorted({m[0] for m in known}))
 
         nodes: Cluster = self.cluster(3, DEFINED, start=False)
         clustered = nodes[0].settings

@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const uint64_t year_10000_ms = 253402300800000;
     struct history_message m;
     struct history_from from, again;
-    char text[RFC3339_N] = "all";
+    char text[RFC3339_N + HISTORY_FROM_TEXT_N] = "all";
     for (struct cursor c = cursor_of(bytes_of(data, size)); history_message_take(&c, &m);)
         CHECK(m.m.topic.n && m.m.qos <= 2);
     if (history_from_parse(bytes_of(data, size), &from) ||
@@ -26,10 +26,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CHECK(from.value <= INT64_MAX);
     if (from.kind == HISTORY_FROM_TIME)
         rfc3339_write(text, sizeof text, unix_time_of_ms(from.value), 3, RFC3339_UTC);
-    else if (from.kind != HISTORY_FROM_ALL)
-        snprintf(text, sizeof text, from.kind == HISTORY_FROM_AGE ? "%" PRIu64 "ms" : "@%" PRIu64,
-                 from.value);
+    else if (from.kind == HISTORY_FROM_AGE)
+        snprintf(text, sizeof text, "%" PRIu64 "ms", from.value);
+    else if (from.kind == HISTORY_FROM_POSITION)
+        history_from_position_text(text, &from);
     CHECK(!history_from_parse(bytes_str(text), &again) && again.kind == from.kind &&
-          again.value == from.value);
+          again.value == from.value && again.since_ms == from.since_ms);
     return 0;
 }

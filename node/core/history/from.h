@@ -2,7 +2,8 @@
 #ifndef COVEY_CORE_HISTORY_FROM_H
 #define COVEY_CORE_HISTORY_FROM_H
 
-/* FROM says where a reader begins: `all`, a duration before now, an RFC 3339 time, or `@POSITION`. */
+/* FROM says where a reader begins: `all`, a duration before now, an RFC 3339 time, or `@POSITION`.
+ * `@POSITION~MILLISECONDS` continues a read by time in a history whose times fall after that position. */
 
 #include "proto/base/bytes.h"
 
@@ -16,10 +17,15 @@ enum history_from_kind {
 
 struct history_from {
     enum history_from_kind kind;
-    uint64_t value; /* at most INT64_MAX */
+    uint64_t value;    /* at most INT64_MAX */
+    uint64_t since_ms; /* with a position: messages with an earlier time are left out */
 };
 
 /* Returns NULL, or a constant sentence that says why the text is no FROM. */
 const char *history_from_parse(struct bytes text, struct history_from *out);
+
+enum { HISTORY_FROM_TEXT_N = 48 };
+/* Writes a FROM that is a position, and returns `out`. */
+const char *history_from_position_text(char out[HISTORY_FROM_TEXT_N], const struct history_from *from);
 
 #endif

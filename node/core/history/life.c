@@ -50,7 +50,6 @@ void history_on_loaded(struct session *s, struct store_reader *snapshot)
     s->q = s->q ? s->q : sendq_new(1);
     const struct history_scan past_all = {.session = s->number,
                                           .seq_end = s->q->next,
-                                          .shift_ms = -session_time_offset(s),
                                           .skips = HISTORY_SKIP_ALL,
                                           .since_ms = UINT64_MAX,
                                           .until_position = UINT64_MAX,
@@ -58,7 +57,8 @@ void history_on_loaded(struct session *s, struct store_reader *snapshot)
     /* After damage, the clock alone keeps new positions above those that cannot be read. */
     if (history_scan_run(snapshot, &past_all, &end) == OK) {
         h->newest = h->committed = end.page.position;
-        h->newest_ms = end.time_ms;
+        h->newest_ms = end.has_advanced ? end.created_ms - session_time_offset(s) : 0;
+        h->newest_date = end.date;
     }
     buffer_fini(&end.memory);
     h->stage = !s->partition && s->subs_n ? HISTORY_OPEN : HISTORY_UNANNOUNCED;

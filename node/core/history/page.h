@@ -25,10 +25,17 @@ enum history_page_end {
 
 struct history_page {
     struct bytes messages; /* about 256 KiB at most, and one message of any size */
-    uint64_t position;     /* the next query goes on with HISTORY_FROM_POSITION and this value */
+    uint64_t position;     /* that the page has reached */
     enum history_page_end end;
-    bool has_gap; /* messages between `from` and this page are gone */
+    bool has_gap;      /* messages between `from` and this page are gone */
+    uint64_t since_ms; /* the time in `from`, while earlier times may follow; otherwise 0 */
 };
+
+/* Returns the `from` of the query that continues after this page. */
+static inline struct history_from history_page_next(const struct history_page *page)
+{
+    return (struct history_from){HISTORY_FROM_POSITION, page->position, page->since_ms};
+}
 
 struct history_message {
     uint64_t position;

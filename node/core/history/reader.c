@@ -54,7 +54,7 @@ static void page_keep(struct history_reader *r, const struct history_page *page)
     r->page = page->messages.n ? msg_new(&(struct message_in){.payload = page->messages}, 0, 0) : NULL;
     if (page->messages.n && !r->page)
         return; /* a tick asks for the page again */
-    r->query.from = (struct history_from){HISTORY_FROM_POSITION, page->position};
+    r->query.from = history_page_next(page);
     r->query.waits = page->end != HISTORY_PAGE_MORE;
     r->has_gap |= page->has_gap;
     r->gaps += page->has_gap;
@@ -131,7 +131,7 @@ static void suback_give_up(struct history_reader *r)
     suback_release(r);
     if (r->query.from.kind != HISTORY_FROM_AGE)
         return;
-    r->query.from = (struct history_from){HISTORY_FROM_TIME, age_ms < now_ms ? now_ms - age_ms : 0};
+    r->query.from = (struct history_from){HISTORY_FROM_TIME, age_ms < now_ms ? now_ms - age_ms : 0, 0};
     if (r->request)
         history_request_cancel(r->request);
     reader_ask(r);

@@ -12,28 +12,43 @@
 /* The limits for unstored messages that nobody waits for. With a tick and the commit itself, they are stored
  * within a second. */
 enum { FLUSH_MS = 800, FLUSH_BYTES = 256 << 10, UNSTORED_BYTES_MAX = 8 << 20 };
+/* Good clocks differ by less than this. After such a small step back, messages get the last one's time. */
+enum { CLOCK_TOLERANCE_MS = 1000 };
 
 uint64_t history_clock(const struct shard *sh)
 {
-    return own_time_clock(sh) * 1000;
+    return own_time_clock(sh) * HISTORY_POSITIONS_A_MS;
 }
 
-/* Readers search by time, so a message that is older than the last one is copied with that one's time. */
-static struct msg *msg_in_order(const struct history *h, struct msg *m)
+/* Returns m, or a copy if the position does not give the date, or if created_ms would fall: leaders of 0.4.0
+ * search by that. */
+static struct msg *msg_dated(const struct history *h, struct msg *m, uint64_t position,
+                             struct history_date date)
 {
-    if (m->created_ms >= h->newest_ms)
+    const uint64_t origin = history_date_origin(date);
+    if (m->created_ms >= h->newest_ms && history_date_origin(history_date_of(position, m->origin)) == origin)
         return msg_ref(m);
-    const struct message_in view = msg_view(m, h->newest_ms);
-    return msg_new(&view, h->newest_ms, 0);
+    const uint64_t created_ms = m->created_ms > h->newest_ms ? m->created_ms : h->newest_ms;
+    const struct message_in view = msg_view(m, created_ms);
+    struct msg *copy = m->shares_payload ? msg_new_sharing(m, msg_payload_owner(m)) : msg_new(&view, 0, 0);
+    if (!copy)
+        return NULL;
+    copy->origin = origin;
+    copy->created_ms = created_ms;
+    copy->expires_ms = m->expires_ms > created_ms ? m->expires_ms : created_ms;
+    return copy;
 }
 
 /* NULL: there is no memory. */
-static struct slot *append(struct history *h, struct msg *m, uint64_t position)
+static struct slot *append(struct history *h, struct msg *m, uint64_t position, uint64_t time_ms)
 {
-    m = m ? msg_in_order(h, m) : NULL;
+    const struct history_date date = history_date_next(h->newest_date, time_ms);
+    position = position > h->newest ? position : h->newest + 1;
+    m = m ? msg_dated(h, m, position, date) : NULL;
     if (!m)
         return NULL;
-    h->newest = position > h->newest ? position : h->newest + 1;
+    h->newest = position;
+    h->newest_date = date;
     h->newest_ms = m->created_ms;
     h->unstored_bytes += msg_size(m);
     struct slot *slot = sendq_push(h->session->q, 0);
@@ -42,6 +57,14 @@ static struct slot *append(struct history *h, struct msg *m, uint64_t position)
     slot_position_set(slot, h->newest);
     sendq_count_in(h->session->q, m);
     return slot;
+}
+
+static struct slot *append_now(struct history *h, struct msg *m)
+{
+    const uint64_t position = history_clock(h->session->shard);
+    const uint64_t now_ms = position / HISTORY_POSITIONS_A_MS, last_ms = h->newest_date.time_ms;
+    return append(h, m, position,
+                  now_ms < last_ms && last_ms - now_ms < CLOCK_TOLERANCE_MS ? last_ms : now_ms);
 }
 
 static void commit_request(struct history *h)
@@ -77,7 +100,7 @@ void history_record(struct session *s, struct publication *p, unsigned qos)
     const bool is_awaited = qos && p->m.qos;
     const bool has_space =
         is_awaited || (h->unstored_bytes < UNSTORED_BYTES_MAX && (!home || home->has_room));
-    struct slot *slot = has_space ? append(h, publication_msg(sh, p), history_clock(sh)) : NULL;
+    struct slot *slot = has_space ? append_now(h, publication_msg(sh, p)) : NULL;
     if (!slot) {
         COUNT(sh, DROPPED_HISTORY);
         note_drop(s, p, JOURNAL_QUEUE_FULL);
@@ -100,7 +123,8 @@ void history_record(struct session *s, struct publication *p, unsigned qos)
 
 void history_import(struct session *s, const struct chunk_entry *e)
 {
-    if (!append(history_of(s), e->msg, e->ids.n == sizeof(uint64_t) ? be64_get(e->ids.p) : 0))
+    const uint64_t position = e->ids.n == sizeof(uint64_t) ? be64_get(e->ids.p) : 0;
+    if (!append(history_of(s), e->msg, position, history_date_of(position, e->msg->origin).time_ms))
         COUNT(s->shard, DROPPED_HISTORY);
 }
 

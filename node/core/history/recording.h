@@ -12,13 +12,13 @@ struct publication;
 struct session;
 struct shard;
 
-/* The lowest position that a message can get now: the machine's time in microseconds. So a history that is
+/* The lowest position that a message can get now: the wall time in microseconds. So a history that is
  * restored from a backup, or deleted and created again, gives no position twice. */
 uint64_t history_clock(const struct shard *sh);
 
 /* Counts the history among p's receivers or refusals. With QoS 0, nobody waits for the commit. */
 void history_record(struct session *s, struct publication *p, unsigned qos);
-/* Appends a message of an imported history. */
+/* Appends a message of an imported history, which keeps its time. */
 void history_import(struct session *s, const struct chunk_entry *e);
 /* Asks for a commit of the messages that nobody waits for, if there are any. */
 void history_flush(struct history *h);

@@ -53,7 +53,8 @@ static bool request_may_follow(const struct history_request *r, const struct his
 {
     const struct history_query *a = &r->query, *b = &sent->query;
     return !r->is_delete && !sent->is_delete && r->deadline_ms >= sent->deadline_ms &&
-           a->from.value == b->from.value && a->from.kind == b->from.kind && a->until.kind == b->until.kind &&
+           a->from.value == b->from.value && a->from.kind == b->from.kind &&
+           a->from.since_ms == b->from.since_ms && a->until.kind == b->until.kind &&
            a->until.value == b->until.value && a->every_ms == b->every_ms && a->limit == b->limit &&
            a->waits == b->waits && bytes_eq(a->filter, b->filter) && bytes_eq(r->name, sent->name);
 }
@@ -104,8 +105,9 @@ static void request_try(struct history_request *r)
         SEND(sh, &r->end, history_delete, .to = r->lead, .name = r->name);
     else
         SEND(sh, &r->end, history_read, .to = r->lead, .name = r->name, .filter = q->filter,
-             .from_kind = (uint8_t)q->from.kind, .from = q->from.value, .until_kind = (uint8_t)q->until.kind,
-             .until = q->until.value, .every_ms = q->every_ms, .limit = q->limit, .waits = q->waits);
+             .from_kind = (uint8_t)q->from.kind, .from = q->from.value, .since_ms = q->from.since_ms,
+             .until_kind = (uint8_t)q->until.kind, .until = q->until.value, .every_ms = q->every_ms,
+             .limit = q->limit, .waits = q->waits);
 }
 
 static void requests_try(struct shard *sh)
@@ -196,8 +198,9 @@ void history_on_page(struct shard *sh, const struct shard_message *m)
         r->is_paused = true;
         return;
     }
-    request_finish(r, page->result,
-                   &(struct history_page){page->messages, page->position, page->end, page->has_gap});
+    request_finish(
+        r, page->result,
+        &(struct history_page){page->messages, page->position, page->end, page->has_gap, page->since_ms});
 }
 
 static bool request_may_be_lost(const struct history_request *r)

@@ -12,6 +12,7 @@ enum {
     CHUNK_COST_BYTES = 256,
     SKIPS_BEFORE_SEARCH = 16, /* a search reads about so many chunks */
     CHUNK_KEY_N = 16,
+    RUN_UNKNOWN = DATE_RUN_MAX + 1,
 };
 
 struct scanner {
@@ -21,23 +22,33 @@ struct scanner {
     uint64_t since_ms; /* with every_ms it moves to the next interval after each match */
     uint64_t scanned_bytes;
     uint32_t matches;
-    uint32_t skipped; /* chunks in a row that have only messages before the start */
+    uint32_t skipped;    /* chunks in a row that have only unwanted messages */
+    uint32_t run;        /* of the last message after the page's position, or RUN_UNKNOWN */
+    bool is_run_over;    /* that run has passed until_ms */
+    bool is_after_until; /* a run has done so, and no message within the bounds has followed */
     bool is_after_damage;
     uint64_t seq;          /* the key of the current chunk */
     struct cursor entries; /* of that chunk */
     struct buffer expanded;
 };
 
+struct scan_entry {
+    uint64_t position, created_ms;
+    struct history_date date;
+    struct message_in m;
+};
+
 /* ---- chunks ---- */
 
-static bool entry_read(const struct scanner *s, struct cursor *entries, struct history_message *out)
+static bool entry_read(const struct scanner *s, struct cursor *entries, struct scan_entry *out)
 {
     struct bytes ids;
-    if (!chunk_entry_view(entries, s->scan->now_ms - s->scan->shift_ms, &ids, &out->m, &out->time_ms) ||
+    uint64_t origin;
+    if (!chunk_entry_view(entries, s->scan->now_ms, &ids, &out->m, &out->created_ms, &origin) ||
         ids.n != sizeof out->position)
         return false;
     out->position = be64_get(ids.p);
-    out->time_ms += s->scan->shift_ms;
+    out->date = history_date_of(out->position, origin);
     return true;
 }
 
@@ -69,12 +80,14 @@ static enum err chunk_find(struct scanner *s, uint64_t seq)
     }
 }
 
-static bool is_before_start(const struct scanner *s, const struct history_message *m)
+/* Returns true if the scan wants neither this message nor any on its way there. */
+static bool may_skip_to(const struct scanner *s, const struct scan_entry *m)
 {
-    return m->position <= s->out->page.position || m->time_ms < s->since_ms;
+    return m->position <= s->out->page.position || m->position / HISTORY_POSITIONS_A_MS < s->scan->since_ms ||
+           (m->date.run == s->run && (s->is_run_over || m->date.time_ms < s->since_ms));
 }
 
-/* Bisects the keys from `low` on for the last chunk that begins before the start, and makes it the current
+/* Bisects the keys from `low` on for the last chunk that the scan may skip to, and makes it the current
  * one. A bound that is a power of two makes all searches probe the same chunks first, which so stay cached.
  */
 static enum err chunk_search(struct scanner *s, uint64_t low)
@@ -82,8 +95,8 @@ static enum err chunk_search(struct scanner *s, uint64_t low)
     uint64_t high = 2ull << (63 - __builtin_clzll(s->scan->seq_end | 1));
     while (low + 1 < high) {
         const uint64_t middle = low + (high - low) / 2;
-        struct history_message first;
-        if (chunk_find(s, middle) == OK && entry_read(s, &s->entries, &first) && is_before_start(s, &first))
+        struct scan_entry first;
+        if (chunk_find(s, middle) == OK && entry_read(s, &s->entries, &first) && may_skip_to(s, &first))
             low = s->seq;
         else
             high = middle;
@@ -100,39 +113,53 @@ static bool page_is_full(const struct scanner *s)
     return s->out->memory.n >= PAGE_BYTES || (s->scan->limit && s->matches >= s->scan->limit);
 }
 
-static void message_match(struct scanner *s, const struct history_message *m)
+static void message_match(struct scanner *s, const struct scan_entry *m)
 {
     const uint64_t every_ms = s->scan->every_ms;
     if ((m->m.has_expiry && !m->m.expiry_s) || !topic_match(s->scan->filter, m->m.topic))
         return;
-    history_message_put(&s->out->memory, m);
+    history_message_put(&s->out->memory, &(struct history_message){m->position, m->date.time_ms, m->m});
     s->matches++;
     if (every_ms)
-        s->since_ms = m->time_ms - m->time_ms % every_ms + every_ms;
+        s->since_ms = m->date.time_ms - m->date.time_ms % every_ms + every_ms;
+}
+
+static void run_follow(struct scanner *s, struct history_date date)
+{
+    if (date.run != s->run)
+        s->since_ms = s->scan->since_ms;
+    s->run = date.run;
+    s->is_run_over = date.time_ms > s->scan->until_ms;
+    s->is_after_until |= s->is_run_over;
 }
 
 /* Returns false if the page ends before the message. It never ends within an interval that has had its match,
  * so the position alone tells the next page where to go on. */
-static bool message_pass(struct scanner *s, const struct history_message *m)
+static bool message_pass(struct scanner *s, const struct scan_entry *m)
 {
     struct history_page *page = &s->out->page;
-    if (m->position > s->scan->until_position || m->time_ms > s->scan->until_ms) {
+    if (m->position > page->position)
+        run_follow(s, m->date);
+    if (m->position > s->scan->until_position || (s->is_run_over && s->run == s->scan->newest_run)) {
         page->end = HISTORY_PAGE_UNTIL;
         return false;
     }
-    if (!is_before_start(s, m)) {
-        const bool has_advanced = s->out->time_ms != 0;
+    if (!may_skip_to(s, m)) {
         if (page_is_full(s) || (s->is_after_damage && s->matches) ||
-            (s->scanned_bytes > SCAN_BYTES && has_advanced))
+            (s->scanned_bytes > SCAN_BYTES && s->out->has_advanced))
             return false;
         page->has_gap |= s->is_after_damage;
         s->skipped = 0;
+        s->is_after_until = false;
         message_match(s, m);
     }
     s->is_after_damage = false;
-    if (m->position > page->position) {
+    /* A read with a later `until` can go on from the position at which this one ends. */
+    if (m->position > page->position && !s->is_after_until) {
         page->position = m->position;
-        s->out->time_ms = m->time_ms;
+        s->out->has_advanced = true;
+        s->out->date = m->date;
+        s->out->created_ms = m->created_ms;
     }
     return true;
 }
@@ -142,7 +169,7 @@ static enum err chunks_scan(struct scanner *s)
     enum err e = chunk_search(s, 0);
     s->scanned_bytes = 0;
     while (e == OK) {
-        for (struct history_message m; cursor_left(&s->entries);) {
+        for (struct scan_entry m; cursor_left(&s->entries);) {
             if (!entry_read(s, &s->entries, &m)) {
                 s->is_after_damage = true;
                 break;
@@ -153,8 +180,8 @@ static enum err chunks_scan(struct scanner *s)
         e = ++s->skipped < SKIPS_BEFORE_SEARCH ? chunk_find(s, s->seq + 1) : chunk_search(s, s->seq + 1);
     }
     if (e == ERR_NOTFOUND)
-        s->out->page.end = HISTORY_PAGE_NEWEST;
-    return e == ERR_NOTFOUND || s->out->time_ms ? OK : e; /* the next page meets the error again */
+        s->out->page.end = s->is_after_until ? HISTORY_PAGE_UNTIL : HISTORY_PAGE_NEWEST;
+    return e == ERR_NOTFOUND || s->out->has_advanced ? OK : e; /* the next page meets the error again */
 }
 
 /* Retention goes on while a scan waits for its thread, so only the snapshot can say how far it has come. */
@@ -176,7 +203,8 @@ static enum err dropped_read(const struct scanner *s, uint64_t *position)
 enum err history_scan_run(struct store_reader *snapshot, const struct history_scan *scan,
                           struct history_scanned *out)
 {
-    struct scanner s = {.reader = snapshot, .scan = scan, .out = out, .since_ms = scan->since_ms};
+    struct scanner s = {
+        .reader = snapshot, .scan = scan, .out = out, .since_ms = scan->since_ms, .run = RUN_UNKNOWN};
     uint64_t dropped = 0;
     *out = (struct history_scanned){.page.end = HISTORY_PAGE_MORE};
     enum err e = dropped_read(&s, &dropped);
@@ -185,6 +213,8 @@ enum err history_scan_run(struct store_reader *snapshot, const struct history_sc
     out->page.has_gap = scan->resumes && scan->after < dropped;
     out->page.position = scan->after < dropped ? dropped : scan->after;
     e = chunks_scan(&s);
+    if (out->page.end == HISTORY_PAGE_MORE && out->date.run != scan->newest_run)
+        out->page.since_ms = scan->since_ms;
     out->page.messages = buffer_bytes(&out->memory);
     buffer_fini(&s.expanded);
     return e;

@@ -4,6 +4,7 @@
 
 /* Reads one page of a history from a snapshot of its store. It needs no shard, so any thread can run it. */
 
+#include "node/core/history/date.h"
 #include "node/core/history/page.h"
 #include "proto/base/buffer.h"
 #include "storage/store.h"
@@ -15,12 +16,11 @@ enum history_skip {
     HISTORY_SKIP_ALL,
 };
 
-/* All times are by the machine's clock. */
 struct history_scan {
-    uint64_t session;  /* its number */
-    uint64_t seq_end;  /* the search for the first chunk stays below this sequence number */
-    uint64_t shift_ms; /* added to a stored time, it gives the machine's */
-    uint64_t now_ms;
+    uint64_t session; /* its number */
+    uint64_t seq_end; /* the search for the first chunk stays below this sequence number */
+    uint64_t now_ms;  /* by the clock of the chunks, for expiry */
+    uint32_t newest_run;
     enum history_skip skips;
     struct bytes filter;
     bool resumes; /* the reader has had all up to `after`, so messages that are gone since are a gap */
@@ -32,8 +32,10 @@ struct history_scan {
 
 struct history_scanned {
     struct history_page page;
-    struct buffer memory; /* of page.messages; the caller frees it, also after an error */
-    uint64_t time_ms;     /* of the last message that the scan has passed; 0: it has passed none */
+    struct buffer memory;     /* of page.messages; the caller frees it, also after an error */
+    bool has_advanced;        /* the page has passed a message */
+    struct history_date date; /* of the last such message */
+    uint64_t created_ms;      /* likewise, by the clock of the chunks */
 };
 
 /* ERR_NOTFOUND: the snapshot does not have the history. */

@@ -72,7 +72,8 @@ static void read_answer(struct shard *sh, struct served_read *r)
     const enum err e = r->job.result;
     if (e == OK)
         SEND(sh, &r->asker, history_page, .result = HISTORY_OK, .position = page->position,
-             .end = (uint8_t)page->end, .has_gap = page->has_gap, .messages = page->messages);
+             .since_ms = page->since_ms, .end = (uint8_t)page->end, .has_gap = page->has_gap,
+             .messages = page->messages);
     else
         result_send(sh, &r->asker,
                     e == ERR_CORRUPT || e == ERR_IO ? HISTORY_UNREADABLE : HISTORY_UNAVAILABLE);
@@ -104,8 +105,8 @@ static void read_start(struct shard *sh, struct served_read *r)
     }
     const struct partition *p = session_partition(h->session);
     scan->seq_end = h->session->q->next;
-    scan->now_ms = own_time_clock(sh);
-    scan->shift_ms = scan->now_ms - sh->wall_ms - session_time_offset(h->session);
+    scan->now_ms = sh->wall_ms + session_time_offset(h->session);
+    scan->newest_run = h->newest_date.run;
     scan->skips = !p                               ? HISTORY_SKIP_ALL
                   : p->rows_state == ROWS_REPAIRED ? HISTORY_SKIP_MALFORMED
                                                    : HISTORY_SKIP_LOST;
@@ -155,14 +156,15 @@ static struct served_read *read_new(struct shard *sh, const struct history *h, c
                               .lead = q->to,
                               .held_until_ms = sh->now_ms + HOLD_MS,
                               .is_from_now = (q->from_kind == HISTORY_FROM_AGE && !q->from) ||
-                                             (q->from_kind == HISTORY_FROM_TIME && q->from > now_ms)};
+                                             (q->from_kind == HISTORY_FROM_TIME && q->from > now_ms &&
+                                              q->from > h->newest / HISTORY_POSITIONS_A_MS)};
     r->name = bytes_keep(&text, q->name);
     r->job.scan = (struct history_scan){
         .session = h->session->number,
         .filter = bytes_keep(&text, q->filter),
         .resumes = q->from_kind == HISTORY_FROM_POSITION && q->from,
         .after = q->from_kind == HISTORY_FROM_POSITION ? q->from : 0,
-        .since_ms = r->is_from_now ? 0 : time_of(q->from_kind, q->from, now_ms, 0),
+        .since_ms = r->is_from_now ? 0 : time_of(q->from_kind, q->from, now_ms, q->since_ms),
         .until_position = q->until_kind == HISTORY_FROM_POSITION ? q->until : UINT64_MAX,
         .until_ms = time_of(q->until_kind, q->until, now_ms, UINT64_MAX),
         .every_ms = q->every_ms,

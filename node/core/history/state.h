@@ -3,9 +3,10 @@
 #define COVEY_CORE_HISTORY_STATE_H
 
 /* A history is the queue of a session with the id $history/NAME, which no client can use. Each message has
- * its position in the place of two Subscription Identifiers. Positions rise along the queue, and times never
- * fall. docs/internals/histories.md has the design. */
+ * its position in the place of two Subscription Identifiers. Positions rise along the queue.
+ * docs/internals/histories.md has the design. */
 
+#include "node/core/history/date.h"
 #include "node/core/history/definition.h"
 #include "node/core/partition/endpoint.h"
 #include "node/core/session/session.h"
@@ -18,8 +19,9 @@ struct history {
     struct session *session;
     struct record_history stored;
     uint64_t serial;            /* no other history of this shard has had it */
-    uint64_t newest, newest_ms; /* the position and the time of the last message */
-    uint64_t committed;         /* the position of the last message in the store */
+    uint64_t newest, newest_ms; /* the position and the created_ms of the last message */
+    struct history_date newest_date;
+    uint64_t committed; /* the position of the last message in the store */
     uint64_t unstored_bytes;
     uint64_t flush_ms;       /* when messages that nobody waits for need a commit; 0: there are none */
     uint64_t space_bytes;    /* what the store's free space allows it to have */

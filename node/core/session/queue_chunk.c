@@ -48,11 +48,12 @@ static bool chunk_head_take(struct cursor *c, uint64_t *seq, uint8_t *bits, uint
 }
 
 bool chunk_entry_view(struct cursor *c, uint64_t now_ms, struct bytes *ids, struct message_in *m,
-                      uint64_t *created_ms)
+                      uint64_t *created_ms, uint64_t *origin)
 {
     uint64_t seq, uid;
     uint8_t bits;
-    return chunk_head_take(c, &seq, &bits, &uid, ids) && msg_record_take_view(c, now_ms, m, created_ms);
+    return chunk_head_take(c, &seq, &bits, &uid, ids) &&
+           msg_record_take_view(c, now_ms, m, created_ms, origin);
 }
 
 bool chunk_entry_take(struct cursor *c, uint64_t ahead_ms, struct chunk_entry *out)

@@ -28,7 +28,7 @@ bool chunk_open(struct cursor *c, struct bytes chunk);
 bool chunk_entry_take(struct cursor *c, uint64_t ahead_ms, struct chunk_entry *out);
 /* Takes an entry as views of the chunk, see msg_record_take_view(). */
 bool chunk_entry_view(struct cursor *c, uint64_t now_ms, struct bytes *ids, struct message_in *m,
-                      uint64_t *created_ms);
+                      uint64_t *created_ms, uint64_t *origin);
 /* The slot takes a reference of its own. */
 void chunk_entry_fill(struct slot *slot, const struct chunk_entry *e);
 

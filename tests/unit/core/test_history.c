@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/core/broker.h"
 
+#include "node/core/clock/own_time.h"
 #include "node/core/history/definition.h"
 #include "node/core/history/info.h"
 #include "node/core/history/request.h"
@@ -107,7 +108,7 @@ static const char *page_read(struct history_query query)
 }
 #define expect_page(payloads, ...) \
     assert_string_equal(page_read((struct history_query){__VA_ARGS__}), payloads)
-#define AFTER(position) .from = {HISTORY_FROM_POSITION, (position)}
+#define AFTER(position) .from = {HISTORY_FROM_POSITION, (position), 0}
 
 static void on_info(void *ctx, const struct history_info *info)
 {
@@ -127,17 +128,19 @@ static void from_has_four_forms(void **state)
     static const struct {
         const char *text;
         struct history_from from;
-    } good[] = {{"all", {HISTORY_FROM_ALL, 0}},
-                {"0s", {HISTORY_FROM_AGE, 0}},
-                {"1h30m", {HISTORY_FROM_AGE, 5400000}},
-                {"@17", {HISTORY_FROM_POSITION, 17}},
-                {"1970-01-01T00:00:01.5-01:00", {HISTORY_FROM_TIME, 3601500}},
-                {"1969-01-01T00:00:00Z", {HISTORY_FROM_TIME, 0}}};
+    } good[] = {{"all", {HISTORY_FROM_ALL, 0, 0}},
+                {"0s", {HISTORY_FROM_AGE, 0, 0}},
+                {"1h30m", {HISTORY_FROM_AGE, 5400000, 0}},
+                {"@17", {HISTORY_FROM_POSITION, 17, 0}},
+                {"@17~5", {HISTORY_FROM_POSITION, 17, 5}},
+                {"1970-01-01T00:00:01.5-01:00", {HISTORY_FROM_TIME, 3601500, 0}},
+                {"1969-01-01T00:00:00Z", {HISTORY_FROM_TIME, 0, 0}}};
     static const char *const bad[] = {"",
                                       "60",
                                       "-1h",
                                       "@",
                                       "@1h",
+                                      "@1~",
                                       "@9223372036854775808",
                                       "+",
                                       "2026-02-30T00:00:00Z",
@@ -148,6 +151,7 @@ static void from_has_four_forms(void **state)
         assert_null(history_from_parse(bytes_str(good[i].text), &from));
         assert_int_equal(from.kind, good[i].from.kind);
         assert_int_equal(from.value, good[i].from.value);
+        assert_int_equal(from.since_ms, good[i].from.since_ms);
     }
     for (size_t i = 0; i < array_len(bad); i++)
         assert_non_null(history_from_parse(bytes_str(bad[i]), &from));
@@ -173,10 +177,10 @@ static void a_page_follows_its_query(void **state)
     const uint64_t first_ms = t.b->wall_ms;
     (void)state;
     record(0, 199, 100);
-    expect_page("197 198 199 ", .from = {HISTORY_FROM_AGE, 300});
+    expect_page("197 198 199 ", .from = {HISTORY_FROM_AGE, 300, 0});
     assert_int_equal(t.page.end, HISTORY_PAGE_NEWEST);
-    expect_page("11 13 ", .filter = bytes_str("t/odd"), .from = {HISTORY_FROM_TIME, first_ms + 1000},
-                .until = {HISTORY_FROM_TIME, first_ms + 1300});
+    expect_page("11 13 ", .filter = bytes_str("t/odd"), .from = {HISTORY_FROM_TIME, first_ms + 1000, 0},
+                .until = {HISTORY_FROM_TIME, first_ms + 1300, 0});
     assert_int_equal(t.page.end, HISTORY_PAGE_UNTIL);
     expect_page("14 15 ", AFTER(t.page.position), .limit = 2);
     assert_int_equal(t.page.end, HISTORY_PAGE_MORE);
@@ -220,6 +224,71 @@ static void positions_rise_though_the_clock_goes_back(void **state)
     crash();
     record(3, 3, 0);
     expect_page("3 ", AFTER(newest));
+}
+
+/* Reads the messages between two times in pages of one, and compares them with those that have such times. */
+static void expect_between(const uint64_t *times_ms, unsigned n, uint64_t since_ms, uint64_t until_ms)
+{
+    struct history_query q = {
+        .from = {HISTORY_FROM_TIME, since_ms, 0}, .until = {HISTORY_FROM_TIME, until_ms, 0}, .limit = 1};
+    char payload[16];
+    for (unsigned i = 0; i < n; i++) {
+        if (times_ms[i] < since_ms || times_ms[i] > until_ms)
+            continue;
+        snprintf(payload, sizeof payload, "%u ", i);
+        assert_string_equal(page_read(q), payload);
+        q.from = history_page_next(&t.page);
+    }
+    assert_int_not_equal(t.page.end, HISTORY_PAGE_MORE);
+}
+
+static void reads_go_by_recorded_times_that_fall(void **state)
+{
+    static const int64_t clocks_ms[] = {0, 7200000, 0, -7200000, 0, -8000, -16000, -3600000};
+    enum { EACH = 40, ALL = EACH * array_len(clocks_ms) };
+    uint64_t times_ms[ALL];
+    (void)state;
+    for (unsigned i = 0; i < ALL; i++) {
+        if (i % 60 == 0)
+            crash();
+        own_time_ahead_set(t.b->node, clocks_ms[i / EACH]);
+        times_ms[i] = own_time_clock(t.b->sh);
+        record(i, i, 100);
+    }
+    for (unsigned i = 0; i < ALL; i += 13) {
+        expect_between(times_ms, ALL, times_ms[i], times_ms[i]);
+        expect_between(times_ms, ALL, times_ms[i], times_ms[i] + 2500);
+    }
+    expect_between(times_ms, ALL, times_ms[100], INT64_MAX);
+    expect_page("0 1 ", .from = {HISTORY_FROM_TIME, times_ms[0], 0},
+                .until = {HISTORY_FROM_TIME, times_ms[1], 0});
+    expect_page("2 ", AFTER(t.page.position), .limit = 1);
+    expect_page("0 40 80 120 160 200 240 280 ", .every_ms = 3600000);
+}
+
+static void a_small_step_back_keeps_the_times_in_order(void **state)
+{
+    const uint64_t first_ms = t.b->wall_ms;
+    (void)state;
+    record(0, 0, 0);
+    own_time_ahead_set(t.b->node, -900);
+    record(1, 1, 0);
+    expect_between((const uint64_t[]){first_ms, first_ms}, 2, first_ms, first_ms);
+}
+
+static void a_date_takes_no_space(void **state)
+{
+    struct store_walk w = {.table = STORE_QUEUE};
+    (void)state;
+    record(0, 0, 0);
+    own_time_ahead_set(t.b->node, -3600000);
+    record(2, 2, 0);
+    assert_int_equal(store_look_begin(&w.reader, t.b->store), OK);
+    for (int i = 0; i < 2; i++) {
+        assert_true(store_walk_next(&w));
+        assert_int_equal(w.value.n, 48 + strlen("t/even") + 1); /* as in 0.4.0 */
+    }
+    store_look_end(w.reader);
 }
 
 static void qos_0_is_stored_within_a_second_and_is_bounded(void **state)
@@ -355,6 +424,9 @@ int main(void)
         HISTORY_TEST(a_page_follows_its_query),
         HISTORY_TEST(retention_drops_the_oldest_and_leaves_a_gap),
         HISTORY_TEST(positions_rise_though_the_clock_goes_back),
+        HISTORY_TEST(reads_go_by_recorded_times_that_fall),
+        HISTORY_TEST(a_small_step_back_keeps_the_times_in_order),
+        HISTORY_TEST(a_date_takes_no_space),
         HISTORY_TEST(qos_0_is_stored_within_a_second_and_is_bounded),
         HISTORY_TEST(a_failed_commit_records_nothing),
         HISTORY_TEST(a_damaged_chunk_is_a_gap),
