@@ -4,7 +4,7 @@
 rules.py has the breaches and the exceptions, each rules_*.py one part of the promises.
 """
 from facts import Facts
-from transcript import Event, Unrest
+from transcript import BanIgnored, Event, Unrest
 from rules import BREACHES, EXCEPTIONS, UNJUDGED, Breach, Judgement
 from rules_clean import CleanSessions
 from rules_history import Histories
@@ -29,5 +29,6 @@ def judge(events: list[Event]) -> Judgement:
     Wills(facts, result).judge(sessions.was_local)
     Wills(facts, result).judge_states()
     result.breaches += [Breach("unrest", e.time, f"node{e.node}" if e.node else "", e.text) for e in facts.events if isinstance(e, Unrest)]
+    result.breaches += [Breach("ban", e.time, f"node{e.node}", "admitted it") for e in facts.events if isinstance(e, BanIgnored)]
     result.breaches.sort(key=lambda b: b.time)
     return result

@@ -10,7 +10,7 @@ from transcript import Answered, Connected, Connecting, Ended, Event, Fault, Giv
 LOG_SECONDS = 0.3       # a line in a log is read so much later at most
 STEP_SECONDS = 0.05     # in which a transcript is searched for a time without trouble
 FOREVER = float("inf")
-STOPS_PROCESS = {"kill", "kill2", "killall", "power", "wipe"}     # all of its nodes at once
+STOPS_PROCESS = {"kill", "kill2", "killall", "power", "wipe", "olddisk", "wrongclock"}     # all of its nodes at once
 NETWORK = {"cut", "oneway", "isolate", "loss"}            # between its nodes, or between its only one and the others
 
 

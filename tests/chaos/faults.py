@@ -24,9 +24,12 @@ KINDS = {
     "full": "the disk of a node is full",
     "slow": "each sync of a node's disk takes 500 ms",
     "clock": "the wall clock of a node is set",
+    "wrongclock": "the machine of a node restarts with a clock that is hours early or late, and is corrected later",
 }
-LOST_DISK = {"wipe": "not with --serve: kill -9 of one node, which starts again with an empty disk"}
-NODES_OF = {"kill": 1, "wipe": 1, "stall": 1, "isolate": 1, "full": 1, "slow": 1, "clock": 1, "calm": 0, "kill2": 2, "cut": 2, "oneway": 2}
+LOST_DISK = {"wipe": "not with --serve: kill -9 of one node, which starts again with an empty disk",
+             "olddisk": "not with --serve: kill -9 of one node, which starts again from an earlier snapshot of its disk"}
+NODES_OF = {"kill": 1, "wipe": 1, "stall": 1, "isolate": 1, "full": 1, "slow": 1, "clock": 1, "calm": 0, "kill2": 2, "cut": 2, "oneway": 2,
+            "olddisk": 1, "wrongclock": 1}
 NETWORK = {"cut", "oneway", "isolate", "loss"}
 
 
@@ -57,6 +60,7 @@ def plan(seed: int, kinds: list[str], seconds: float, nodes_n: int = 3, longest:
         lengths = tuple(dice.uniform(*(SHORT if dice.random() < 0.5 or kind == "rolling" else LONG)) for _ in range(parts))
         lengths = (longest * dice.uniform(0.9, 1),) if longest and parts == 1 else lengths
         amount = {"loss": dice.randint(5, 40), "clock": dice.choice((-7200, -60, 60, 7200))}.get(kind, 0)
+        amount = dice.choice((-8, -2, 2, 8)) * 3600 if kind == "wrongclock" else amount
         # One fault of the network and one of the nodes may be at work at once.
         together = bool(steps) and not steps[-1].together and (kind in NETWORK) != (steps[-1].kind in NETWORK) and \
             pairs.random() < 0.5
@@ -88,13 +92,42 @@ class Faults:
         await asyncio.sleep(step.wait)
         nodes = [self.world.node(n) for n in step.nodes]
         ways: dict[str, Callable[[Step, list[Node]], Awaitable[None]]] = {
-            "power": self._power, "rolling": self._rolling, "kill": self._kill, "kill2": self._kill, "killall": self._kill}
-        if step.kind == "wipe":
-            ways["wipe"] = self._wipe
+            "power": self._power, "rolling": self._rolling, "kill": self._kill, "kill2": self._kill, "killall": self._kill,
+            "wipe": self._wipe, "olddisk": self._restore, "wrongclock": self._reboot}
+        if step.kind == "olddisk":
+            await self._snapshot(step, nodes[0])
+        if step.kind in LOST_DISK:
             await self.world.await_copies()
-        self.note(step.kind, step.nodes, False, str(step))
-        await ways.get(step.kind, self._for_a_while)(step, nodes)
-        self.note(step.kind, step.nodes, True, "")
+        await self._noted(step.kind, step, str(step), ways.get(step.kind, self._for_a_while)(step, nodes))
+        if step.kind == "wrongclock":
+            await self._correct_clock(step, nodes[0])
+
+    async def _noted(self, kind: str, step: Step, text: str, action: Awaitable[None]) -> None:
+        self.note(kind, step.nodes, False, text)
+        await action
+        self.note(kind, step.nodes, True, "")
+
+    async def _snapshot(self, step: Step, node: Node) -> None:
+        """The step's length is the age of the snapshot."""
+        await self.world.await_copies()
+        await self._noted("stall", step, f"snapshot({node.number})", asyncio.to_thread(node.take_snapshot))
+        await asyncio.sleep(step.lengths[0])
+
+    async def _restore(self, step: Step, nodes: list[Node]) -> None:
+        await kill_all(nodes)
+        await asyncio.to_thread(nodes[0].restore_snapshot)
+        nodes[0].start()
+
+    async def _reboot(self, step: Step, nodes: list[Node]) -> None:
+        await kill_all(nodes)
+        nodes[0].set_clock(step.amount)
+        nodes[0].reboot()
+        nodes[0].start()
+
+    async def _correct_clock(self, step: Step, node: Node) -> None:
+        """Until then the node counts as healthy: a wrong clock excuses nothing."""
+        await asyncio.sleep(step.lengths[0])
+        await self._noted("clock", step, f"corrected({node.number})", asyncio.to_thread(node.set_clock, 0))
 
     async def _kill(self, step: Step, nodes: list[Node]) -> None:
         await kill_all(nodes)

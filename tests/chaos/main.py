@@ -61,6 +61,7 @@ SHORT_SET = [Scenario(1, "calm", 2, workers="20"), Scenario(17, "stall", 2.5), S
 LONG_SET = [*(Scenario(seed, ",".join(kinds_of("refuse")), 5, nodes=nodes, features=seed > 2) for nodes in (3, 5) for seed in range(1, 5)),
             *(Scenario(seed, ",".join(kinds_of("serve")), 5, without_majority="serve") for seed in (1, 2)),
             *(Scenario(5, ",".join(kinds_of("refuse")), 5, workers=workers) for workers in ("1", "3", "12", "20", "20,1,12")),
+            *(Scenario(seed, kinds, 5) for kinds in ("olddisk", "wrongclock", "olddisk,wrongclock,cut") for seed in (1, 2)),
             *(Scenario(1, kind, 1, longest=25) for kind in ("full", "slow", "cut")),
             *(Scenario(1, kind, 1, nodes=nodes, longest=60) for kind, nodes in (("kill", 3), ("isolate", 3), ("stall", 3), ("kill2", 5)))]
 

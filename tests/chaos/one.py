@@ -19,6 +19,7 @@ import readers
 import server
 import transcript
 import wire
+from banned import BannedClient
 from client import Client, Plan
 from crowd import Crowd
 from facts import Facts
@@ -104,6 +105,11 @@ class Run:
             return
         if not await self.until(self.world.are_histories_recording, START_SECONDS_MAX, "the histories record at the start"):
             return
+        banned = BannedClient(self.world, self.features, lambda node: self.events.append(transcript.BanIgnored(self.now(), node)))
+        if not (await self.until(banned.ban, START_SECONDS_MAX, "a ban at the start") and
+                await self.until(banned.is_listed, START_SECONDS_MAX, "the ban on all nodes")):
+            return
+        helpers += [asyncio.ensure_future(banned.keep_trying(node)) for node in self.world.nodes]
         crowd = Crowd({n.number: n.address for n in self.world.nodes}, self.seed, self.events.append, self.started_at,
                       self.payload_bytes, self.features)
         if not await self.until(crowd.have_come, START_SECONDS_MAX, "all clients there at the start"):
@@ -116,8 +122,10 @@ class Run:
         if self.seed % 2 == 0:
             await self.restart_at_rest(crowd)
         crowd.stop()
+        banned.judged_by.clear()
         await asyncio.gather(*(self.look_at_retained(n.number, n.address) for n in self.world.nodes))
         await self.read_again()
+        await self.until(banned.is_judged, REST_SECONDS_MAX, "all nodes answer the banned client")
         for helper in helpers:
             helper.cancel()
 
@@ -216,8 +224,8 @@ def main() -> int:
 
     def settings(address: str) -> dict[str, Any]:
         return {**common, "node.workers": next(workers), **(features.settings(address) if features else {})}
-    world = World(args.folder, args.program, args.nodes, disk_mb=DISK_MB if may_be_full else 0, clocks="clock" in args.faults,
-                  slow_disks="slow" in args.faults, settings=settings)
+    world = World(args.folder, args.program, args.nodes, disk_mb=DISK_MB if may_be_full else 0,
+                  clocks="clock" in args.faults or "wrongclock" in args.faults, slow_disks="slow" in args.faults, settings=settings)
     run = Run(world, args.seed, faults.plan(args.seed, args.faults, args.seconds, args.nodes, args.longest),
               PAYLOAD_BYTES_FULL if may_be_full else PAYLOAD_BYTES, features)
     try:

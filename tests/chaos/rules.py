@@ -33,6 +33,8 @@ BREACHES = {
     "order": "messages of one publisher on one topic came in another order",
     "alien": "a message came that nobody sent, or that was not subscribed",
     "position": "a reader of a history did not get each position once, in rising order, with the same message as the others",
+    "date": "the time of a recorded message has changed",
+    "ban": "a banned client was admitted",
     "absent": "a session was there, and CONNACK said that it was not",
     "present": "CONNACK told of a session that could not be there",
     "retained": "nodes have another retained message than the last one",

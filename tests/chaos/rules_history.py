@@ -24,6 +24,8 @@ class Histories(Rules):
                 first = by_position.setdefault(read.position, read)
                 if (first.topic, first.number) != (read.topic, read.number):
                     self._blame("position", read, f"read it where {first.client} had read {first.topic} {first.number}")
+                elif first.recorded_at != read.recorded_at:
+                    self._blame("date", read, f"read the time {read.recorded_at}, and {first.client} had read {first.recorded_at}")
             positions = sorted(by_position)
             self._content([by_position[position] for position in positions])
             for reads in by_reader.values():

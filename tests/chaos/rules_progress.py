@@ -7,7 +7,7 @@ from transcript import Fault
 from rules import Rules
 
 SERVED_SECONDS = 15.0
-OF_ONE_NODE, OF_ONE_LINK = {"kill", "wipe", "stall", "isolate", "full", "slow"}, {"cut", "oneway"}
+OF_ONE_NODE, OF_ONE_LINK = {"kill", "wipe", "olddisk", "wrongclock", "stall", "isolate", "full", "slow"}, {"cut", "oneway"}
 HARMLESS = {"calm", "clock"}
 
 

@@ -33,6 +33,9 @@ class History(unittest.TestCase):
         for content in (WHOLE[1:], WHOLE[::2], WHOLE[:2], WHOLE + WHOLE[2:], [(10, 1), (20, 3), (30, 2)]):
             self.assertEqual(found(reads("a", WHOLE), reads("b", content)), {"position"}, content)
 
+    def test_a_time_that_moves(self) -> None:
+        self.assertEqual(found(reads("a", WHOLE), reads("b", WHOLE[:2]), [Read(9, "b", "whole", 30, TOPIC, 3, False, "later")]), {"date"})
+
     def test_a_gap_is_told_and_has_a_cause(self) -> None:
         self.assertEqual(found(reads("a", WHOLE, "short"), reads("b", WHOLE[::2], "short", 30)), set())
         self.assertEqual(found(reads("a", WHOLE, "short"), reads("b", WHOLE[::2], "short")), {"position"})

@@ -130,6 +130,13 @@ class Read(Event):
     topic: str
     number: int
     is_gap: bool
+    recorded_at: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class BanIgnored(Event):
+    """A node has admitted the banned client."""
+    node: int
 
 
 @dataclass(frozen=True, slots=True)

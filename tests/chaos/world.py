@@ -14,6 +14,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import uuid
 from typing import Any, Callable, Iterable
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -27,7 +28,7 @@ KILL_SECONDS_MAX = 120     # the kernel of a busy machine takes its time
 COPIES_SECONDS_MAX = 60
 WAITING = ("records.queue", "records.handoff", "records.delayed", "records.requests")      # of `covey ctl storage`
 FAKETIME = "/usr/lib/{}/faketime/libfaketimeMT.so.1"
-_CLONE_NEWNET, _PR_SET_PDEATHSIG = 0x40000000, 1
+_CLONE_NEWNET, _CLONE_NEWNS, _MS_BIND, _PR_SET_PDEATHSIG = 0x40000000, 0x20000, 0x1000, 1
 _libc = ctypes.CDLL(None, use_errno=True)
 
 # The timers are shorter than the defaults, in the same proportions, so that a run sees deaths and returns within seconds.
@@ -91,6 +92,7 @@ class Node:
             self.set_clock(0)
             self.env.update(LD_PRELOAD=clock, FAKETIME_TIMESTAMP_FILE=self.clock, FAKETIME_CACHE_DURATION="1",
                             FAKETIME_DONT_FAKE_MONOTONIC="1", FAKETIME_DONT_RESET="1")
+        self.boot_id, self.snapshot = folder + ".boot_id", folder + ".snapshot"
         self.disk_fault = folder + ".fault"
         if disk:
             self.env.update(LD_PRELOAD=f"{self.env.get('LD_PRELOAD', '')} {disk}".strip(), COVEY_TEST_DISK_DIR=self.data,
@@ -114,6 +116,9 @@ class Node:
     def _prepare(self) -> None:
         _libc.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
         self.space.enter()
+        if os.path.exists(self.boot_id):
+            _check(_libc.unshare(_CLONE_NEWNS), "unshare")
+            _check(_libc.mount(self.boot_id.encode(), b"/proc/sys/kernel/random/boot_id", None, _MS_BIND, None), "mount")
 
     def is_alive(self) -> bool:
         return self.process is not None and self.process.poll() is None
@@ -147,6 +152,24 @@ class Node:
 
     def wipe(self) -> None:
         shutil.rmtree(self.data)
+
+    def reboot(self) -> None:
+        """Its next process finds that the machine has been started again."""
+        with open(self.boot_id, "w", encoding="ascii") as file:
+            file.write(f"{uuid.uuid4()}\n")
+
+    def take_snapshot(self) -> None:
+        """Copies the data directory while all threads stand still."""
+        assert self.process
+        self.stall()
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        run("cp", "-a", self.data, self.snapshot)
+        self.resume()
+
+    def restore_snapshot(self) -> None:
+        self.wipe()
+        run("mv", self.snapshot, self.data)
+        self.reboot()
 
     def fill_disk(self) -> None:
         with open(os.path.join(self.folder, "filler"), "wb", buffering=0) as file:
