@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The times of recorded messages stay as they are when clocks are set, and beside release 0.4.0."""
+"""The times of recorded messages and of events when clocks are set, and beside release 0.4.0."""
 import json
 import time
 from datetime import datetime
@@ -41,6 +41,19 @@ class TestTimes(ReaderCase):
         for bounds, numbers in ((("--from", "10m", "--limit", "3"), (0, 1, 3)), (("--until", "1h"), (2,)), (("--from", known[1][1]), (1,))):
             rows = map(json.loads, self.ok(node, "ctl", "history", "read", "t/#", *bounds, "--json").splitlines())
             self.assertEqual([(row["position"], row["time"]) for row in rows], [known[n][:2] for n in numbers], bounds)
+
+    def test_a_rule_gets_the_time_of_a_connection_by_the_set_clock(self) -> None:
+        rule = {"sql": 'SELECT connected_at FROM "$events/client_connected"',
+                "actions": [{"function": "republish", "args": {"topic": "at", "payload": "${connected_at}", "qos": 1, "retain": True}}]}
+        node = self.node({"rule_engine.rules": {"r": rule}}, start=False)
+        clock = Clock(node.dir, -3 * HOUR)
+        node.env.update(clock.env)
+        node.start()
+        clock.set(0)
+        self.logged(node, "clock of the machine was set")
+        client = self.connected(node)
+        client.subscribe("at", qos=1)
+        self.assertAlmostEqual(int(payloads(client, 1)[0]) / 1000, time.time(), delta=300)
 
     def test_a_rolling_upgrade_keeps_the_positions_and_fixes_the_times(self) -> None:
         nodes = self.cluster(3, DEFINED, start=False)

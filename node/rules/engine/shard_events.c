@@ -85,7 +85,7 @@ static void add_session(struct event_fields *f, const struct session *s, const s
     fields_add(f, "expiry_interval", value_int(s->expiry_s));
     fields_add(f, "receive_maximum", value_int(s->inflight_max));
     fields_add(f, "is_bridge", value_bool(c->is_bridge));
-    fields_add(f, "connected_at", value_int((int64_t)s->since_ms));
+    fields_add(f, "connected_at", value_int((int64_t)own_time_shown(s->shard->node, s->since_ms)));
 }
 
 static void emit_connected(struct shard *sh, enum rule_event_type kind, const struct conn *c)
