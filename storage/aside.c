@@ -11,7 +11,9 @@
 /* The caller frees the path. */
 static char *mark_path(const char *path, enum aside_reason reason)
 {
-    return lmdb_path_in(path, reason == ASIDE_MERGED ? "merged" : "unusable");
+    return lmdb_path_in(path, reason == ASIDE_MERGED     ? "merged"
+                              : reason == ASIDE_SNAPSHOT ? "snapshot"
+                                                         : "unusable");
 }
 
 void aside_mark(const char *path, enum aside_reason reason)
@@ -46,6 +48,7 @@ void aside_each(const char *data_dir, void (*fn)(void *ctx, const struct aside *
                                 .reason = is_own                            ? ASIDE_SALVAGED
                                           : is_marked(path, ASIDE_MERGED)   ? ASIDE_MERGED
                                           : is_marked(path, ASIDE_UNUSABLE) ? ASIDE_UNUSABLE
+                                          : is_marked(path, ASIDE_SNAPSHOT) ? ASIDE_SNAPSHOT
                                                                             : ASIDE_UNKNOWN,
                                 .time_ms = strtoull(strchr(e->d_name, '-') + 1, NULL, 10)});
         free(path);

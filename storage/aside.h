@@ -15,6 +15,7 @@ enum aside_reason {
     ASIDE_UNUSABLE, /* the replicated store was damaged, or came from a backup of the disk */
     ASIDE_MERGED,   /* the replicated store is of the node's former cluster */
     ASIDE_SALVAGED, /* the node's own store was damaged */
+    ASIDE_SNAPSHOT, /* the replicated store is an unchanged snapshot of the disk */
 };
 
 struct aside {

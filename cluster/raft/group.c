@@ -111,6 +111,7 @@ static void on_entry(void *ctx, uint64_t index, const RaftEntry *entry)
             g->sealed.last_index = index - 1;
     }
     CHECK(index == group_log_last(&g->log) + 1);
+    g->m->record.log_boot = g->m->boot;
     group_log_append(&g->log, &g->m->pending, entry->term, (enum entry_kind)entry->kind,
                      wire_bytes(entry->data));
     if (entry->kind == ENTRY_CONFIG) {
@@ -375,6 +376,7 @@ void group_install(struct group *g, uint32_t copy, const RaftPiece *last)
     struct group_config config;
     CHECK(group_config_decode(&config, wire_bytes(last->config)));
     copy_replace(g, copy, last->last_index, last->last_term, &config, last->config_index);
+    g->m->record.log_boot = g->m->boot;
     g->is_install_due = true;
 }
 

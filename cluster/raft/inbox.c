@@ -97,7 +97,7 @@ static void message_take(struct multiraft *m, struct peer *p, const RaftMessage 
     if (kind == RAFT_MESSAGE__BODY_APPEND_RESULT && message->append_result->rejected)
         group_sent_forget(g, p);
     if (kind == RAFT_MESSAGE__BODY_ENDED)
-        group_end(g, message->group_id);
+        recovery_on_ended(g);
     else if (kind == RAFT_MESSAGE__BODY_RECOVER)
         recovery_on_order(g, message->group_id);
     else if (kind == RAFT_MESSAGE__BODY_PIECE)
@@ -143,11 +143,6 @@ static bool frame_take(struct multiraft *m, struct peer *p, const RaftFrame *fra
         if (!is_valid(m, frame->messages[i]))
             return false;
     }
-    if (frame->to == m->record.id && frame->is_receiver_stale) {
-        multiraft_fail(m, ERR_CORRUPT,
-                       "a peer has heard of later commits: this store is a backup or a clone");
-        return true;
-    }
     if (!witness_on_frame(m, p, frame))
         return true;
     /* Each side of a link answers until both have accepted each other's disk and start. Until then a frame
@@ -158,6 +153,8 @@ static bool frame_take(struct multiraft *m, struct peer *p, const RaftFrame *fra
         return true;
     p->is_heard = m->is_witnessed = true;
     p->heard_ms = m->now_ms;
+    if (frame->n_messages)
+        m->contact_generation = m->record.generation;
     if (frame->is_receiving)
         link_on_busy(m, p);
     if (frame->status && !peer_status_receive(m, p, frame->status))

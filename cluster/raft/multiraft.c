@@ -438,7 +438,8 @@ void multiraft_group_info(const struct multiraft *m, uint32_t group, struct mult
     *out = (struct multiraft_group_info){.identity = g->record.identity,
                                          .has_copy = g->log.copy != 0,
                                          .is_serving = g->lead.state == LEAD_SERVING,
-                                         .is_damaged = g->damage.is_found || group_is_suspended(g) ||
+                                         .is_damaged = g->damage.is_found || g->is_log_damaged ||
+                                                       (g->record.is_salvaged && !m->record.former_id) ||
                                                        group_owes_entries(g),
                                          .term = g->record.term,
                                          .leader = g->consensus ? consensus_leader(g->consensus) : 0,

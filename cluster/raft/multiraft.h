@@ -139,7 +139,8 @@ enum multiraft_event_kind {
     /* The leadership is over. Batches that were not reported as applied may be committed or not. */
     MULTIRAFT_STEP_DOWN,
     /* The store contradicts its peers, or is a backup that lacks what this node has promised since. The
-     * node does nothing more. The host frees it, sets the store aside, and starts a new node on an empty one.
+     * node does nothing more. The host frees it, sets the store aside, and starts a new node on an empty one,
+     * unless multiraft_keeps_copies().
      */
     MULTIRAFT_SET_ASIDE,
     /* A page of the store is damaged, or a record with its duplicate. The node does nothing more. The host
@@ -156,6 +157,10 @@ struct multiraft_event {
 
 /* The next event, in order; false: there is none. Events arise in every call that changes the node. */
 bool multiraft_event_take(struct multiraft *m, struct multiraft_event *out);
+
+/* After MULTIRAFT_SET_ASIDE: whether the store is an unchanged snapshot. Then the host starts the new node on
+ * what salvaged_copy_snapshot() makes of it, if there is room. */
+bool multiraft_keeps_copies(const struct multiraft *m);
 
 /* Replicates a batch, which is copied; *index is its place in the log. A batch that is taken does not fail:
  * it is applied, or the leadership ends.
@@ -215,6 +220,8 @@ MUST_USE enum err multiraft_loss_find(const struct multiraft *m, uint32_t group,
 /* The forced recovery, for an operator who has seen the loss: the group goes on from that copy, with a new
  * id. The holder does it if it finds the same loss. The caller repeats the order while the loss shows. */
 void multiraft_recover(struct multiraft *m, uint32_t group, const struct multiraft_loss *loss);
+/* The groups of this node's snapshot that have needed a forced recovery since, a bit each. */
+uint64_t multiraft_rolled_back(const struct multiraft *m);
 
 struct multiraft_group_info {
     struct group_identity identity;

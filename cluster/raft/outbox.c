@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cluster/raft/outbox.h"
 
-enum { HELD_HEAD_BYTES = 12, FRAME_HEAD_BYTES_MAX = 80 };
+enum { HELD_HEAD_BYTES = 12, FRAME_HEAD_BYTES_MAX = 160 };
 
 /* Protobuf messages that stand behind each other are read as one, with their repeated fields joined. So a
  * frame is its head, the status and the messages, each packed as a RaftFrame of its own. */
@@ -70,7 +70,12 @@ static void frame_send(struct multiraft *m, struct peer *p, bool has_status)
     head.boot = m->boot;
     head.boot_generation = m->boot_generation;
     head.generation = m->record.generation;
+    head.contact_generation = m->contact_generation;
+    head.to_generation = p->disk.generation;
+    head.to_contact_generation = p->disk.contact_generation;
     head.is_receiver_stale = p->disk.is_stale;
+    head.to_boots = p->disk.earlier_boots;
+    head.n_to_boots = p->disk.is_stale ? EARLIER_BOOTS_MAX : 0;
     head.is_receiving = p->is_receipt_due;
     p->is_receipt_due = false;
     if (has_status) {

@@ -126,6 +126,9 @@ void node_record_put(struct store_batch *b, const struct node_record *r)
     w.last_copy = r->last_copy;
     w.is_founded = r->is_founded;
     w.has_duplicates = true;
+    w.log_boot = r->log_boot;
+    w.former_id = r->former_id;
+    w.rolled_back = r->rolled_back;
     put(b, bytes_str("n"), &w.base);
 }
 
@@ -135,7 +138,8 @@ enum err node_record_get(struct store_reader *reader, struct node_record *out)
     RaftNodeRecord *w = get(reader, bytes_str("n"), &raft_node_record__descriptor, &e);
     if (!w)
         return e;
-    *out = (struct node_record){w->id, w->groups, w->generation, w->last_copy, w->is_founded};
+    *out = (struct node_record){w->id,         w->groups,   w->generation, w->last_copy,
+                                w->is_founded, w->log_boot, w->former_id,  w->rolled_back};
     e = w->format > RECORDS_FORMAT ? ERR_VERSION : w->id ? OK : ERR_CORRUPT;
     raft_node_record__free_unpacked(w, NULL);
     return e;
@@ -214,10 +218,15 @@ uint64_t group_record_term(const struct group_record *r, uint64_t index)
 void peer_record_put(struct store_batch *b, const struct peer_record *r)
 {
     uint8_t key[KEY_MAX];
+    uint64_t boots[EARLIER_BOOTS_MAX];
     RaftPeerRecord w = RAFT_PEER_RECORD__INIT;
     w.boot = r->boot;
     w.generation = r->generation;
     w.is_stale = r->is_stale;
+    w.contact_generation = r->contact_generation;
+    w.earlier_boots = memcpy(boots, r->earlier_boots, sizeof boots);
+    while (w.n_earlier_boots < EARLIER_BOOTS_MAX && boots[w.n_earlier_boots])
+        w.n_earlier_boots++;
     put(b, peer_key(key, r->id), &w.base);
 }
 
@@ -228,7 +237,9 @@ enum err peer_record_get(struct store_reader *reader, uint64_t id, struct peer_r
     RaftPeerRecord *w = get(reader, peer_key(key, id), &raft_peer_record__descriptor, &e);
     if (!w)
         return e;
-    *out = (struct peer_record){id, w->boot, w->generation, w->is_stale};
+    *out = (struct peer_record){id, w->boot, w->generation, w->is_stale, w->contact_generation, {0}};
+    for (size_t i = 0; i < w->n_earlier_boots && i < EARLIER_BOOTS_MAX; i++)
+        out->earlier_boots[i] = w->earlier_boots[i];
     raft_peer_record__free_unpacked(w, NULL);
     return OK;
 }

@@ -27,6 +27,7 @@
 #define ROWS_TABLE    STORE_STATE
 
 enum { RECORDS_FORMAT = 1, COPY_PREFIX_BYTES = 4, GROUP_ENDED_MAX = 8, GROUP_TERMS_MAX = 4 };
+enum { EARLIER_BOOTS_MAX = 6 };
 
 struct node_record {
     uint64_t id;
@@ -34,6 +35,9 @@ struct node_record {
     uint64_t generation; /* see witness.h */
     uint32_t last_copy;  /* the highest number that a copy has had */
     bool is_founded;
+    uint64_t log_boot;  /* the last start in which a log has changed, see witness.h */
+    uint64_t former_id; /* the id of the snapshot whose copies this store has kept, see recovery.h; 0: none */
+    uint64_t rolled_back; /* a bit for each of those copies whose group has needed a forced recovery */
 };
 
 /* Tells apart the groups that have had one group number. A founding or a forced recovery makes a new one. */
@@ -69,8 +73,8 @@ struct group_record {
      * that cannot be read. */
     struct log_position terms[GROUP_TERMS_MAX];
     struct log_position promised; /* where the log ended before it lost entries, see log_repair.h */
-    /* The copy comes from a store that did not open, and may lack changes without a sign. It takes no part in
-     * Raft, and is kept for a forced recovery until the group has a leader. */
+    /* The copy comes from a snapshot or a store that did not open, and may lack changes without a sign. It
+     * takes no part in Raft, and is kept for a forced recovery until the group has a leader. */
     bool is_salvaged;
 };
 
@@ -80,6 +84,8 @@ struct peer_record {
     uint64_t boot;
     uint64_t generation;
     bool is_stale;
+    uint64_t contact_generation;
+    uint64_t earlier_boots[EARLIER_BOOTS_MAX]; /* the starts before `boot`, the latest first; 0: none */
 };
 
 void node_record_put(struct store_batch *b, const struct node_record *r);

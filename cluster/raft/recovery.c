@@ -91,7 +91,7 @@ static bool is_lost(const struct group *g, struct multiraft_loss *out)
     return !has_copy && m->record.is_founded;
 }
 
-void recovery_tick(struct group *g)
+static void loss_update(struct group *g)
 {
     struct multiraft_loss before = g->loss;
     if (!are_all_heard(g->m) || !is_lost(g, &g->loss))
@@ -112,6 +112,23 @@ enum err multiraft_loss_find(const struct multiraft *m, uint32_t group, struct m
     return g->lost_since_ms ? OK : ERR_NOTFOUND;
 }
 
+static void rollback_note(struct group *g)
+{
+    if (g->record.is_salvaged && g->m->record.former_id)
+        g->m->record.rolled_back |= 1ull << g->number;
+}
+
+uint64_t multiraft_rolled_back(const struct multiraft *m)
+{
+    return m->record.rolled_back;
+}
+
+void recovery_on_ended(struct group *g)
+{
+    rollback_note(g);
+    group_end(g, g->record.identity.id);
+}
+
 /* Any entry of the longest copy may have been committed by the voters that are lost, so all are applied. */
 static void copy_recover(struct group *g)
 {
@@ -122,6 +139,7 @@ static void copy_recover(struct group *g)
         return; /* the log had the group's end, or cannot be read */
     identity.id = multiraft_random(g->m);
     identity.recoveries++;
+    rollback_note(g);
     group_found(g, identity, g->config.is_new);
     group_end(g, old_id);
 }
@@ -131,7 +149,7 @@ void recovery_on_order(struct group *g, uint64_t id)
     struct multiraft *m = g->m;
     struct multiraft_loss loss;
     own_status_refresh(m);
-    recovery_tick(g);
+    loss_update(g);
     if (multiraft_loss_find(m, g->number, &loss) != OK || loss.group_id != id ||
         loss.holder != m->conf.member)
         return;
@@ -142,6 +160,42 @@ void recovery_on_order(struct group *g, uint64_t id)
         copy_recover(g);
     else
         group_found(g, founding_identity(m), false);
+}
+
+static bool do_all_voters_answer(const struct multiraft *m, const struct group_config *config)
+{
+    for (const struct server *s = config->servers; s < config->servers + config->n; s++) {
+        bool answers = !s->is_voter || peer_by_id(m, s->id);
+        for (const struct peer *p = m->peers; p < m->peers + m->peers_n; p++)
+            answers |= p->status.former_id == s->id;
+        if (!answers)
+            return false;
+    }
+    return true;
+}
+
+/* Whether snapshots are the only reason for which the group of this node's copy is lost. */
+static bool is_lost_to_snapshots(const struct group *g)
+{
+    bool has_snapshot = false;
+    for (const struct peer *p = g->m->peers; p < g->m->peers + g->m->peers_n; p++) {
+        const struct copy_status *c = peer_copy(g, p);
+        if (!c)
+            continue;
+        if (c->identity.id != g->record.identity.id || (c->promised.term && !p->status.former_id) ||
+            !do_all_voters_answer(g->m, &c->config))
+            return false;
+        has_snapshot |= c->promised.term != 0;
+    }
+    return has_snapshot && !g->damage.is_found;
+}
+
+void recovery_tick(struct group *g)
+{
+    struct multiraft_loss loss;
+    loss_update(g);
+    if (multiraft_loss_find(g->m, g->number, &loss) == OK && is_lost_to_snapshots(g))
+        recovery_on_order(g, loss.group_id);
 }
 
 void multiraft_recover(struct multiraft *m, uint32_t group, const struct multiraft_loss *loss)

@@ -2,11 +2,12 @@
 #include "cluster/raft/salvaged.h"
 
 #include "cluster/raft/multiraft.h"
+#include "cluster/raft/rebuild.h"
 #include "cluster/raft/spans.h"
 #include "storage/walk.h"
 
 struct marking {
-    struct salvage *from;
+    struct salvage *from; /* NULL: the store is the copy of a snapshot */
     uint64_t new_id;
     struct store_reader *reader; /* of the new store */
     struct node_record node;
@@ -130,11 +131,13 @@ static enum err outdated_mark(struct marking *m)
         if (group_record_get(m->reader, i, &group) != OK)
             group = (struct group_record){0};
         group.is_salvaged = group.copy != 0;
-        if (group.is_salvaged)
+        if (group.is_salvaged && m->from)
             missing_note(m, i, group.copy);
         m->node.last_copy = group.copy > m->node.last_copy ? group.copy : m->node.last_copy;
         group_record_put(&m->batch, i, &group);
     }
+    m->node.former_id = m->from ? 0 : m->node.id;
+    m->node.rolled_back = 0;
     m->node.id = m->new_id;
     return OK;
 }
@@ -142,4 +145,10 @@ static enum err outdated_mark(struct marking *m)
 enum err salvaged_mark_outdated(struct store *store, struct salvage *from, uint64_t id)
 {
     return marking_run(&(struct marking){.from = from, .new_id = id}, store, outdated_mark);
+}
+
+enum err salvaged_copy_snapshot(struct store *from, struct store *to, uint64_t id, struct log_sink *log)
+{
+    const enum err e = rebuild_store(from, to, log);
+    return e == OK ? marking_run(&(struct marking){.new_id = id}, to, outdated_mark) : e;
 }

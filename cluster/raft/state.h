@@ -50,6 +50,7 @@ struct node_status {
     bool is_slow;
     uint32_t reached;
     uint32_t delay_ms, reached_steadily;
+    uint64_t former_id;
 };
 
 /* The fill that this node is sending to a peer. */
@@ -226,6 +227,7 @@ struct multiraft {
     enum phase phase;
     enum err fault;     /* not OK: the phase changes before anything more is stored or sent */
     bool needs_rebuild; /* the fault is damage */
+    bool keeps_copies;  /* the fault is that the store is an unchanged snapshot */
     uint64_t unreadable_since_ms, unreadable_ms; /* the first and the last of a run of read errors; 0: none */
     uint64_t resume_ms;
     enum multiraft_mode mode;
@@ -239,6 +241,7 @@ struct multiraft {
     uint64_t commits;           /* done since this start */
     uint64_t sealed_generation; /* of the commit under way */
     uint64_t boot, boot_generation;
+    uint64_t contact_generation; /* see witness.h */
     struct store_reader *reader;
     bool is_reading;
     struct store_batch pending, committing;

@@ -94,6 +94,16 @@ static uint64_t founder_choose(const struct multiraft *m)
     return lowest;
 }
 
+/* A snapshot with a damaged log may have had more than its copies show, so it stands for no voter. */
+static uint64_t former_id_describe(const struct multiraft *m)
+{
+    for (const struct group *g = m->groups; g < m->groups + m->conf.groups; g++) {
+        if (g->is_log_damaged || group_owes_entries(g))
+            return 0;
+    }
+    return m->record.former_id;
+}
+
 void own_status_refresh(struct multiraft *m)
 {
     struct node_status *s = &multiraft_self(m)->status;
@@ -106,6 +116,7 @@ void own_status_refresh(struct multiraft *m)
     w.has_room = s->has_room = m->has_room;
     w.is_founded = s->is_founded = m->record.is_founded;
     w.founder = s->founder = m->record.is_founded ? 0 : founder_choose(m);
+    w.former_id = s->former_id = former_id_describe(m);
     w.is_slow = s->is_slow = m->is_slow;
     w.delay_ms = s->delay_ms = m->delay_ms;
     w.reached_steadily = s->reached_steadily = m->reached_steadily;
@@ -212,7 +223,8 @@ bool peer_status_receive(struct multiraft *m, struct peer *p, const RaftStatus *
                               w->has_room, w->is_founded,
                               w->founder,  s->copies,
                               w->is_slow,  w->reached,
-                              w->delay_ms, w->reached_steadily};
+                              w->delay_ms, w->reached_steadily,
+                              w->former_id};
     for (uint32_t i = 0; i < m->conf.groups; i++)
         s->copies[i].identity.id = 0;
     for (size_t i = 0; i < w->n_copies; i++) {

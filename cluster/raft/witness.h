@@ -12,7 +12,14 @@
  *
  * A node acts on no frame, and its generation stands still, until a peer has accepted its start. Else a
  * backup would catch up by starting often enough. A count of starts would not do either: it is the same in a
- * backup that was made since the last start. tests/model/restore.pml shows both. */
+ * backup that was made since the last start. tests/model/restore.pml shows both.
+ *
+ * A snapshot with memory goes on in a start that was accepted. Peers ignore its frames, whose generation has
+ * fallen, and each of their frames says what they have heard. So the node finds itself stale. Its own commits
+ * may raise its generation meanwhile, but not its contact generation: the one that it had when it last took a
+ * message from a peer. Both are compared.
+ *
+ * A stale node keeps its copies for recovery.h only if its logs have not changed since the snapshot. */
 
 #include "cluster/raft/state.h"
 

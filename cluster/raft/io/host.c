@@ -25,7 +25,7 @@ struct host {
     struct multiraft *node;
     struct links *links;
     struct event *turn;
-    bool is_in_turn, is_called, is_aside_due, is_rebuild_due, is_full;
+    bool is_in_turn, is_called, is_aside_due, is_rebuild_due, keeps_copies, is_full;
     bool is_cramped; /* the end of the file has reached the reserve, and what is free may be scattered */
     struct commit_pace pace;
     bool is_delayed; /* a commit, in this turn */
@@ -221,12 +221,17 @@ static enum err node_rebuild(struct host *h)
     return e == OK ? node_open(h) : e == ERR_NOSPC ? ERR_CORRUPT : e;
 }
 
-/* Opens what a salvage finds in the folder `aside`, or else an empty store. */
-static enum err node_salvage(struct host *h, const char *aside)
+static uint64_t raft_id_new(void)
 {
     uint64_t id;
     randombytes_buf(&id, sizeof id);
-    volume_salvage(&h->volume_conf, aside, id | 1);
+    return id | 1;
+}
+
+/* Opens what a salvage finds in the folder `aside`, or else an empty store. */
+static enum err node_salvage(struct host *h, const char *aside)
+{
+    volume_salvage(&h->volume_conf, aside, raft_id_new());
     const enum err e = node_open(h);
     if (e != ERR_CORRUPT)
         return e;
@@ -245,10 +250,11 @@ static enum err node_start(struct host *h)
     if (e != ERR_CORRUPT)
         return e;
     h->is_aside_due = true;
-    e = volume_set_aside(&h->volume_conf, ASIDE_UNUSABLE, aside);
+    e = h->keeps_copies ? volume_snapshot_keep(&h->volume_conf, raft_id_new())
+                        : volume_set_aside(&h->volume_conf, ASIDE_UNUSABLE, aside);
     if (e != OK)
         return e;
-    h->is_aside_due = false;
+    h->is_aside_due = h->keeps_copies = false;
     return is_refused ? node_open(h) : node_salvage(h, aside);
 }
 
@@ -258,6 +264,7 @@ static void events_pass(struct host *h)
     while (h->node && multiraft_event_take(h->node, &event)) {
         h->conf.on_event(h->conf.ctx, &event);
         if (event.kind == MULTIRAFT_SET_ASIDE || event.kind == MULTIRAFT_REBUILD) {
+            h->keeps_copies = multiraft_keeps_copies(h->node);
             node_close(h);
             h->is_aside_due = event.kind == MULTIRAFT_SET_ASIDE;
             h->is_rebuild_due = !h->is_aside_due;

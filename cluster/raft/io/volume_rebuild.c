@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define NEW_FOLDER "rebuilding"
@@ -34,12 +35,17 @@ static enum err file_replace(const char *dir)
     return is_done ? OK : ERR_IO;
 }
 
+static enum err store_open_in(struct store **out, const char *dir, const struct volume_conf *conf)
+{
+    return store_open_lmdb(out,
+                           &(struct store_conf){dir, STORE_SYNC_ALWAYS, 0, conf->map_bytes_max, conf->log});
+}
+
 static enum err new_store_open(struct store **out, const struct volume_conf *conf)
 {
     char dir[PATH_MAX];
     volume_rebuild_clean(conf);
-    return store_open_lmdb(
-        out, &(struct store_conf){new_dir(dir, conf), STORE_SYNC_ALWAYS, 0, conf->map_bytes_max, conf->log});
+    return store_open_in(out, new_dir(dir, conf), conf);
 }
 
 /* Closes the new store, and puts it into its place if e is OK. */
@@ -81,8 +87,7 @@ enum err volume_rebuild(const struct volume_conf *conf)
     struct store *from = NULL, *to = NULL;
     if (salvage_run(conf, conf->dir, 0) == OK)
         return OK;
-    enum err e = store_open_lmdb(
-        &from, &(struct store_conf){conf->dir, STORE_SYNC_ALWAYS, 0, conf->map_bytes_max, conf->log});
+    enum err e = store_open_in(&from, conf->dir, conf);
     e = e == OK ? new_store_open(&to, conf) : e;
     e = e == OK ? rebuild_store(from, to, conf->log) : e;
     store_close(from);
@@ -99,4 +104,37 @@ void volume_salvage(const struct volume_conf *conf, const char *aside, uint64_t 
         e = salvage_run(conf, aside, id);
     if (e != OK)
         LOG(conf->log, LOG_ERROR, "raft salvage_failed error=\"%s\"", err_name(e));
+}
+
+/* The copy must leave room for the node's other files. */
+static enum err copy_room_check(struct store *store, const char *dir)
+{
+    uint64_t used, max;
+    struct statvfs disk;
+    store_usage(store, &used, &max);
+    if (statvfs(dir, &disk) != 0)
+        return ERR_IO;
+    return (uint64_t)disk.f_bavail * disk.f_frsize > used + used / 2 ? OK : ERR_NOSPC;
+}
+
+/* The copy is made before the folder is renamed, so that a crash during it changes nothing. */
+enum err volume_snapshot_keep(const struct volume_conf *conf, uint64_t id)
+{
+    char aside[PATH_MAX], copy[PATH_MAX + sizeof NEW_FOLDER];
+    struct store *from = NULL, *to = NULL;
+    enum err e = store_open_in(&from, conf->dir, conf);
+    e = e == OK ? copy_room_check(from, conf->dir) : e;
+    e = e == OK ? new_store_open(&to, conf) : e;
+    e = e == OK ? salvaged_copy_snapshot(from, to, id, conf->log) : e;
+    store_close(from);
+    store_close(to);
+    if (volume_set_aside(conf, ASIDE_SNAPSHOT, aside) != OK)
+        return ERR_IO;
+    snprintf(copy, sizeof copy, "%s/" NEW_FOLDER, aside);
+    if (e == OK && (mkdir(conf->dir, 0700) != 0 || !store_lmdb_move(copy, conf->dir)))
+        e = ERR_IO;
+    store_lmdb_remove(copy);
+    if (e != OK)
+        LOG(conf->log, LOG_ERROR, "raft snapshot_not_kept error=\"%s\"", err_name(e));
+    return OK;
 }

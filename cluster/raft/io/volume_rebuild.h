@@ -13,6 +13,9 @@ MUST_USE enum err volume_rebuild(const struct volume_conf *conf);
  * gets the new Raft id if the salvage may have lost a vote or a commit. If the salvage fails, for example for
  * lack of room, the place stays empty. Logs the outcome. */
 void volume_salvage(const struct volume_conf *conf, const char *aside, uint64_t id);
+/* Sets a stale volume aside, and fills its place by salvaged_copy_snapshot(). If that fails, for example for
+ * lack of room, the place stays empty. Errors as volume_set_aside(). */
+MUST_USE enum err volume_snapshot_keep(const struct volume_conf *conf, uint64_t id);
 /* Deletes what a crash during a rebuild has left. */
 void volume_rebuild_clean(const struct volume_conf *conf);
 

@@ -93,6 +93,17 @@ const struct alarm_help health_alarms[] = {
             "Search the log for `partition record lost`, which names each record and its client. Check the "
             "disks.",
         },
+    [ALARM_PARTITIONS_ROLLED_BACK] =
+        {
+            "Disk and process",
+            "partitions_rolled_back",
+            LEVEL_CRITICAL,
+            "Several nodes were restored from snapshots, and partitions have gone on from their newest "
+            "replica. Later sessions, subscriptions and messages are lost, and messages that were delivered "
+            "later come again.",
+            "Have publishers repeat what they have sent since the newest snapshot. To end the alarm, delete "
+            "replicated.aside-TIME in the node's data directory.",
+        },
     [ALARM_LOG_FAILING] =
         {
             "Disk and process",

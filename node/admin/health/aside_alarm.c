@@ -19,6 +19,7 @@ struct aside_check {
 static const char *const aside_messages[] = {
     [ASIDE_UNKNOWN] = "An earlier release has set this store of sessions aside, after damage or a merge",
     [ASIDE_UNUSABLE] = "This store of sessions was damaged, or came from a backup of the disk",
+    [ASIDE_SNAPSHOT] = "This store of sessions came from a backup of the disk, such as a snapshot",
     [ASIDE_MERGED] = "This store has the sessions of the node's former cluster",
     [ASIDE_SALVAGED] =
         "The node's own store was damaged, and was salvaged. The file report.txt in the folder "
@@ -29,13 +30,27 @@ static bool is_to_delete(const struct replication_ops *ops, const struct aside *
 {
     struct replication_status s;
     struct statvfs disk;
-    if (!ops || a->reason != ASIDE_UNUSABLE)
+    if (!ops || (a->reason != ASIDE_UNUSABLE && a->reason != ASIDE_SNAPSHOT))
         return false;
     ops->status(ops->ctx, &s);
     const bool needs_space =
         s.file.is_full ||
         (statvfs(a->path, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < DISK_FREE_BYTES_MIN);
     return needs_space && s.lossless_since_ms && s.lossless_since_ms < a->time_ms;
+}
+
+static void rollback_check(const struct aside_check *c)
+{
+    const struct replication_ops *ops = c->env->conf.replication;
+    struct replication_status s;
+    if (!ops)
+        return;
+    ops->status(ops->ctx, &s);
+    if (s.file.rolled_back)
+        alarm_on(&c->env->alarms, c->wall_ms, &health_alarms[ALARM_PARTITIONS_ROLLED_BACK], NULL,
+                 "A restore from snapshots has left %d partitions without a quorum. They go on from their "
+                 "newest replica, and lack anything that was acknowledged later",
+                 __builtin_popcountll(s.file.rolled_back));
 }
 
 static void aside_check_one(void *ctx, const struct aside *a)
@@ -48,6 +63,8 @@ static void aside_check_one(void *ctx, const struct aside *a)
             log_escape(shown, bytes_str(a->path)));
         return;
     }
+    if (a->reason == ASIDE_SNAPSHOT)
+        rollback_check(c);
     snprintf(folder, sizeof folder, "%.100s", a->name);
     if (a->reason == ASIDE_MERGED || a->reason == ASIDE_UNKNOWN)
         alarm_note(&c->env->alarms, c->wall_ms, &health_alarms[ALARM_STORE_SET_ASIDE], folder, "%s",

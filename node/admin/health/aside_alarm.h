@@ -2,7 +2,7 @@
 #ifndef COVEY_ADMIN_ASIDE_ALARM_H
 #define COVEY_ADMIN_ASIDE_ALARM_H
 
-/* The alarm store_set_aside, for each folder of storage/aside.h. */
+/* The alarm store_set_aside, for each folder of storage/aside.h, and the alarm partitions_rolled_back. */
 
 #include "node/admin/env.h"
 

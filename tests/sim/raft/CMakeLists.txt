@@ -1,4 +1,4 @@
-add_executable(sim_raft damage.c disk.c faults.c main.c net.c oracle.c rest.c scenarios_damage.c scenarios_fitness.c scenarios_leaders.c scenarios_members.c world.c writer.c)
+add_executable(sim_raft damage.c disk.c faults.c main.c net.c oracle.c rest.c scenarios_damage.c scenarios_fitness.c scenarios_leaders.c scenarios_members.c scenarios_snapshots.c snapshot.c world.c writer.c)
 target_link_libraries(sim_raft PRIVATE cluster_raft store_in_memory PkgConfig::PROTOBUFC)
 set_target_properties(sim_raft PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests OUTPUT_NAME covey-sim-raft)
 covey_series(raft/faults 2000 sim_raft --seeds)

@@ -182,46 +182,66 @@ static void read_errors(void)
 }
 
 /* Whether all other members have stored that the disk of a backup has made later commits. */
-static bool is_backup_outdated(struct node *n)
+static bool is_backup_outdated(const struct node *n)
 {
-    struct node_record backup;
-    struct store_reader *reader = disk_inspect(n->backup);
-    bool is_outdated = node_record_get(reader, &backup) == OK;
-    disk_inspect_end(n->backup, reader);
-    for (struct node *other = world.nodes; is_outdated && other < world.nodes + world.nodes_n; other++) {
-        struct peer_record heard;
-        if (other == n || !other->is_member)
-            continue;
-        reader = disk_inspect(other->disk);
-        is_outdated = !other->disk->is_damaged && other->mode != MULTIRAFT_LEAVING &&
-                      peer_record_get(reader, backup.id, &heard) == OK &&
-                      heard.generation > backup.generation;
-        disk_inspect_end(other->disk, reader);
+    for (struct node *other = world.nodes; other < world.nodes + world.nodes_n; other++) {
+        if (other != n && other->is_member &&
+            (other->disk->is_damaged || other->mode == MULTIRAFT_LEAVING ||
+             !snapshot_is_outdated(n, other->disk)))
+            return false;
     }
-    return is_outdated;
+    return true;
 }
 
-/* Backs a disk up, or puts an earlier backup in its place. */
+/* An only voter needs no peer to go on, so no peer could stop its backup in time. */
+static bool may_back_up(const struct node *n)
+{
+    bool may = n->raft && !n->disk->is_damaged && !n->disk->is_restored && !n->batch;
+    for (uint32_t group = 0; may && group < world.conf.groups; group++)
+        may = n->raft->phase == PHASE_RUNNING && group_config_voters(&n->raft->groups[group].config) != 1;
+    return may;
+}
+
+static enum snapshot_kind snapshot_kind(void)
+{
+    return world.seed / 8 % 3 ? SNAPSHOT_OF_DISK : SNAPSHOT_WITH_MEMORY;
+}
+
+/* Backs the disks up, or puts one node's earlier backup in its place. */
 static void restore(void)
 {
     struct node *n = any_member();
-    if (n->backup && may_lose_disk() && is_backup_outdated(n)) {
-        node_die(n, DEATH_POWER, duration_ms());
-        trace("n%u is restored from a backup", n->number);
-        n->backup->is_restored = true;
-        node_disk_replace(n, n->backup);
-        n->backup = NULL;
+    if (n->snapshot.disk && may_lose_disk() && is_backup_outdated(n)) {
+        snapshot_restore(n, duration_ms());
         return;
     }
-    /* An only voter needs no peer to go on, so no peer could stop its backup in time. */
     for (n = world.nodes; n < world.nodes + world.nodes_n; n++) {
-        bool may_back_up =
-            n->raft && !n->backup && !n->disk->is_damaged && !n->disk->is_restored && !n->batch;
-        for (uint32_t group = 0; may_back_up && group < world.conf.groups; group++)
-            may_back_up =
-                n->raft->phase == PHASE_RUNNING && group_config_voters(&n->raft->groups[group].config) != 1;
-        if (may_back_up)
-            n->backup = disk_clone(n->disk);
+        if (!n->snapshot.disk && may_back_up(n))
+            snapshot_take(n, snapshot_kind());
+    }
+}
+
+/* Takes a snapshot of one node after the other, and restores all. A power cut stands for the last snapshot.
+ * As in restore(), each old disk must be known as outdated to all newer ones. */
+static void restore_all(void)
+{
+    struct node *last = any_member();
+    if (is_one_disk_at_a_time || rest_redundant() || members_staying() != world.nodes_n)
+        return;
+    for (struct node *n = world.nodes; n < world.nodes + world.nodes_n; n++) {
+        if (n == last)
+            continue;
+        if (!may_back_up(n))
+            return;
+        snapshot_take(n, snapshot_kind());
+        world_run(500 + random_below(1500));
+        if (!is_backup_outdated(n))
+            return;
+    }
+    node_die(last, DEATH_POWER, duration_ms());
+    for (struct node *n = world.nodes; n < world.nodes + world.nodes_n; n++) {
+        if (n != last)
+            snapshot_restore(n, duration_ms());
     }
 }
 
@@ -370,6 +390,8 @@ void faults_run(uint64_t seed, uint32_t nodes)
             }
         }
     }
+    if (enabled >> array_len(kinds) & 1)
+        restore_all();
     struct node *down = victim();
     node_die(down, DEATH_POWER, UINT64_MAX);
     heal(down);

@@ -114,6 +114,7 @@ int main(int argc, char **argv)
         is_ok |= scenarios_run(scenarios_fitness, scenario, from, seeds);
         is_ok |= scenarios_run(scenarios_members, scenario, from, seeds);
         is_ok |= scenarios_run(scenarios_damage, scenario, from, seeds);
+        is_ok |= scenarios_run(scenarios_snapshots, scenario, from, seeds);
     }
     if (is_ok)
         return 0;
@@ -122,5 +123,6 @@ int main(int argc, char **argv)
     scenarios_list(scenarios_fitness);
     scenarios_list(scenarios_members);
     scenarios_list(scenarios_damage);
+    scenarios_list(scenarios_snapshots);
     return 2;
 }

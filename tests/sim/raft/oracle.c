@@ -14,7 +14,7 @@
  *   - A founding takes a majority, and a new group serves only with two voters.
  *   - A group ends only by a forced recovery, or after all its batches were imported.
  *   - A forced recovery is offered only when a voter's disk is gone or a log has lost entries, and keeps all
- *     that any copy has applied.
+ *     that any copy has applied. It needs an order, unless each lost voter has kept the copies of a snapshot.
  *   - A row is missing from a copy only while that is known to be damaged, or after it was reported as lost.
  *     It is reported as lost only if no server has a good copy (writer.c, damage.c).
  */
@@ -130,16 +130,33 @@ static void founding_check(uint32_t group)
         fail("group %u is founded by %u of %u nodes", group, started, world.conf.expect);
 }
 
-static void recovery_check(const struct lineage *h, const struct group_record *record)
+/* Whether each voter has its disk, or the copies of a snapshot of it. */
+static bool are_voters_kept(const struct group_config *config)
+{
+    for (const struct server *s = config->servers; s < config->servers + config->n; s++) {
+        bool is_kept = !s->is_voter || node_by_id(s->id);
+        for (const struct node *n = world.nodes; n < world.nodes + world.nodes_n; n++)
+            is_kept |= n->disk->former_id == s->id;
+        if (!is_kept)
+            return false;
+    }
+    return true;
+}
+
+static void recovery_check(const struct node *n, const struct lineage *h, const struct group_record *record)
 {
     const struct lineage *old = lineage_find(record->ended[0]);
+    if (old && !old->is_recovery_ordered && are_voters_kept(&old->announced[n->number]))
+        oracle_on_recovery(h->group,
+                           &(struct multiraft_loss){.group_id = old->identity.id, .holder = n->member});
     if (!old || !old->is_recovery_ordered)
         fail("group %u is recovered without an order", h->group);
     if (!path_has(h, old->recovery_floor))
         fail("group %u is recovered without batch %u, which a copy had", h->group, old->recovery_floor);
 }
 
-static void lineage_begin(uint32_t group, const struct group_record *record, uint32_t serial)
+static void lineage_begin(const struct node *n, uint32_t group, const struct group_record *record,
+                          uint32_t serial)
 {
     oracle_next_serial();
     lineages = mem_room(lineages, lineages_n, &lineages_cap, sizeof *lineages);
@@ -148,7 +165,7 @@ static void lineage_begin(uint32_t group, const struct group_record *record, uin
     path_extend(h, serial);
     trace("group=%u id=%016" PRIx64 " begins", group, record->identity.id);
     if (record->identity.recoveries) {
-        recovery_check(h, record);
+        recovery_check(n, h, record);
     } else if (empty_recoveries[group] && !record->config.is_new) {
         empty_recoveries[group]--;
     } else {
@@ -188,7 +205,7 @@ void oracle_on_commit(struct node *n)
         n->seen_applied[group] = state;
         uint32_t serial = writer_read(reader, record.copy, NULL);
         if (!lineage_find(record.identity.id))
-            lineage_begin(group, &record, serial);
+            lineage_begin(n, group, &record, serial);
         oracle_observe(record.identity.id, record.applied, serial);
         struct lineage *h = lineage_find(record.identity.id);
         config_observe(h, n, &record.config, record.config_index);

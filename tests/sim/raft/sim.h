@@ -7,6 +7,7 @@
  *
  *     world.c, disk.c, net.c   nodes and the loop; disks; links
  *     damage.c                 damaged records and pages, and the check of what is given up
+ *     snapshot.c               old disks, with and without memory
  *     writer.c                 what leaders write
  *     oracle.c, rest.c         the rules that always hold; what must come true in time
  *     faults.c, scenarios_*.c  random runs; single stories */
@@ -46,6 +47,7 @@ struct disk {
     uint64_t capacity;                    /* in bytes; 0: no limit */
     uint64_t terms[MULTIRAFT_GROUPS_MAX]; /* the highest that it has been seen to hold */
     bool is_restored;
+    uint64_t former_id; /* of the snapshot whose copies it has kept */
     struct flaw flaws[FLAWS_MAX];
     uint32_t flaws_n;
     uint64_t unreadable_until_ms; /* all reads fail */
@@ -64,6 +66,12 @@ struct writer {
     uint32_t inflight_n;
 };
 
+struct snapshot {
+    struct disk *disk;      /* NULL: there is none */
+    struct multiraft *raft; /* NULL: it is without memory */
+    struct writer writers[MULTIRAFT_GROUPS_MAX];
+};
+
 struct packet;
 struct queue {
     struct packet *first, *last;
@@ -76,7 +84,8 @@ struct node {
     uint32_t number;
     uint64_t member, zone;
     bool is_member;
-    struct disk *disk, *backup;
+    struct disk *disk;
+    struct snapshot snapshot;
     struct multiraft *raft; /* NULL: down */
     uint32_t starts;
     enum multiraft_mode mode;
@@ -164,6 +173,18 @@ void disk_commit_begin(void *node, struct store_batch *batch, bool is_lazy);
 void disk_commit_step(struct node *n);
 /* The node has died: its commit is on the disk or not. */
 void disk_commit_cut(struct node *n);
+
+/* ---- snapshot.c ---- */
+enum snapshot_kind { SNAPSHOT_OF_DISK, SNAPSHOT_WITH_MEMORY };
+/* Replaces the node's snapshot. With memory, the node must run, and have no commit under way. */
+void snapshot_take(struct node *n, enum snapshot_kind kind);
+/* Puts the node back to its snapshot, from which it goes on after so long. */
+void snapshot_restore(struct node *n, uint64_t down_ms);
+void snapshot_drop(struct node *n);
+/* Whether this disk of a peer has stored that the node has gone on since its snapshot. */
+bool snapshot_is_outdated(const struct node *n, struct disk *witness);
+/* The disk that takes the place of a stale one whose copies are kept. */
+struct disk *snapshot_copies_keep(struct node *n);
 
 /* ---- damage.c ---- */
 /* Damages the record with this key, or the range up to `last`. Returns false if the disk takes no such flaw.
@@ -255,6 +276,6 @@ struct scenario {
 };
 /* Each list ends with a NULL name. */
 extern const struct scenario scenarios_leaders[], scenarios_members[], scenarios_damage[],
-    scenarios_fitness[];
+    scenarios_fitness[], scenarios_snapshots[];
 
 #endif

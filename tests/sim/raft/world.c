@@ -130,8 +130,9 @@ static void set_aside(struct node *n)
     if (!n->disk->may_be_set_aside && !n->disk->is_restored)
         fail("n%u sets aside a disk that may be needed", n->number);
     trace("n%u sets its disk aside", n->number);
+    const bool keeps_copies = n->raft && multiraft_keeps_copies(n->raft);
     node_die(n, DEATH_KILL, 0);
-    node_disk_replace(n, disk_new());
+    node_disk_replace(n, keeps_copies ? snapshot_copies_keep(n) : disk_new());
 }
 
 void node_start(struct node *n)
@@ -357,7 +358,7 @@ void world_fini(void)
         node_die(n, DEATH_KILL, UINT64_MAX);
     for (struct node *n = world.nodes; n < world.nodes + world.nodes_n; n++) {
         disk_free(n->disk);
-        disk_free(n->backup);
+        snapshot_drop(n);
     }
     net_fini();
     oracle_fini();
