@@ -1,5 +1,5 @@
 covey_library(NAME storage
-  SOURCES aside.c batch.c commit_pace.c damage.c memtable.c overlay.c pieces.c scrub.c stage.c store.c walk.c writer.c
+  SOURCES aside.c batch.c commit_pace.c damage.c disk_read.c memtable.c overlay.c pieces.c scrub.c stage.c store.c walk.c writer.c
     journal.c journal_block.c journal_ecc.c journal_file.c journal_log.c journal_ring.c
     lmdb.c lmdb_compact.c lmdb_damage.c lmdb_env.c lmdb_error.c lmdb_file.c lmdb_folder.c lmdb_guard.c lmdb_path.c lmdb_read.c lmdb_recover.c lmdb_room.c
     lmdb_sums.c lmdb_sync.c lmdb_verify.c lmdb_write.c

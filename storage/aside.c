@@ -5,6 +5,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -23,6 +24,14 @@ void aside_mark(const char *path, enum aside_reason reason)
     if (fd >= 0)
         close(fd);
     free(mark);
+}
+
+bool aside_undo(const char *path, const char *dir)
+{
+    char *mark = mark_path(path, ASIDE_UNUSABLE);
+    unlink(mark);
+    free(mark);
+    return rename(path, dir) == 0;
 }
 
 static bool is_marked(const char *path, enum aside_reason reason)

@@ -26,6 +26,8 @@ struct aside {
 
 /* Notes the reason in the folder. If that fails, the reason stays unknown. */
 void aside_mark(const char *path, enum aside_reason reason);
+/* Moves the folder of an unusable store back to `dir`, which is empty or missing. False: errno says why. */
+bool aside_undo(const char *path, const char *dir);
 void aside_each(const char *data_dir, void (*fn)(void *ctx, const struct aside *a), void *ctx);
 /* Deletes the folder of a replicated store. Returns false if it is still there. */
 bool aside_remove(const struct aside *a);

@@ -41,7 +41,7 @@ static enum err disk_file_read(struct journal_file *base, uint32_t at, uint8_t *
     struct disk_file *f = disk_file_of(base);
     if (f->fd < 0 && (f->fd = open(f->path, O_RDONLY | O_CLOEXEC)) < 0)
         return errno == ENOENT ? ERR_NOTFOUND : ERR_IO;
-    const ssize_t n = lmdb_file_read(f->fd, block, JOURNAL_BLOCK_BYTES, (off_t)at * JOURNAL_BLOCK_BYTES);
+    const ssize_t n = disk_read(f->fd, block, JOURNAL_BLOCK_BYTES, (off_t)at * JOURNAL_BLOCK_BYTES);
     return n < 0 ? ERR_IO : n < JOURNAL_BLOCK_BYTES ? ERR_NOTFOUND : OK;
 }
 

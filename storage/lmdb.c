@@ -75,27 +75,26 @@ static enum err file_open(struct lmdb_store *s)
     free(compacting);
     enum err e = lmdb_checkpoint_restore(s);
     if (e != OK)
-        return open_failed(s, e, mdb_strerror(s->rc));
+        return open_failed(s, e, lmdb_strerror(s->rc));
     if (lmdb_older_meta_repair(s->path))
         LOG(s->log, LOG_WARNING,
             "storage meta_page_replaced what=\"the older one was damaged; nothing is lost\"");
     e = lmdb_file_check(s->path, &info, &why);
     if (e == OK)
         e = lmdb_verify(s, &info, &why);
+    if (e == ERR_NOTFOUND && lmdb_folder_has(s->dir, JOURNAL_FILE_NAME))
+        return open_failed(s, ERR_CORRUPT, "the store is missing, and only its journal is left");
     if (e == ERR_NOTFOUND) {
-        if (lmdb_folder_has(s->dir, JOURNAL_FILE_NAME))
-            LOG(s->log, LOG_ERROR,
-                "storage store_missing what=\"only its journal is left; the node begins an empty store\"");
         e = lmdb_env_create(s);
         if (e != OK)
-            return open_failed(s, e, mdb_strerror(s->rc));
+            return open_failed(s, e, lmdb_strerror(s->rc));
     } else if (e != OK) {
         return open_failed(s, e, why);
     }
     e = lmdb_env_up(s);
     if (e == ERR_VERSION)
         return open_failed(s, e, "written by a newer version");
-    return e == OK ? OK : open_failed(s, e, s->rc ? mdb_strerror(s->rc) : "no readable format record");
+    return e == OK ? OK : open_failed(s, e, s->rc ? lmdb_strerror(s->rc) : "no readable format record");
 }
 
 static void lmdb_close(struct store *base)
@@ -177,12 +176,15 @@ enum err store_open_lmdb(struct store **out, const struct store_conf *conf)
     if (!library_fits(conf->log))
         return ERR_VERSION;
     struct lmdb_store *s = lmdb_store_new(conf);
+    const uint64_t outages = disk_outages();
     lmdb_guard_install();
     enum err e = dir_lock(s);
     if (e == OK)
         e = file_open(s);
     if (e == OK && (e = store_journal_open(&s->base)) != OK)
         open_failed(s, e, "the journal cannot be read");
+    if (disk_outages() != outages)
+        e = open_failed(s, ERR_IO, "the disk fails as a whole");
     if (e != OK) {
         lmdb_close(&s->base);
         return e;

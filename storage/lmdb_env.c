@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 enum { READERS_MAX = 1000, LOCK_FILE_BYTES = 64 * 1024 };
@@ -164,7 +165,7 @@ static bool is_leaf_start(const struct lmdb_store *s, const uint8_t *at)
     memcpy(&head, at, sizeof head);
     return head.flags == LMDB_PAGE_LEAF && head.pgno < s->map_bytes / s->page_bytes &&
            mdb_env_get_fd(s->env, &fd) == 0 &&
-           lmdb_file_read(fd, &stored, sizeof stored, (off_t)(head.pgno * s->page_bytes)) == sizeof stored &&
+           disk_read(fd, &stored, sizeof stored, (off_t)(head.pgno * s->page_bytes)) == sizeof stored &&
            memcmp(&head, &stored, sizeof head) == 0;
 }
 
@@ -250,9 +251,30 @@ static enum err durable_begin(struct lmdb_store *s)
     return rc ? lmdb_fail(s, rc) : lmdb_checkpoint_drop(s);
 }
 
+/* LMDB reads the meta pages outside of the guard, where a read error would end the process. So they are kept
+ * in memory, if the limit of locked memory allows it. */
+static void metas_lock(struct lmdb_store *s)
+{
+    int fd;
+    void *metas = mdb_env_get_fd(s->env, &fd)
+                      ? MAP_FAILED
+                      : mmap(NULL, LMDB_METAS * s->page_bytes, PROT_READ, MAP_SHARED | MAP_LOCKED, fd, 0);
+    s->locked_metas = metas == MAP_FAILED ? NULL : metas;
+}
+
+/* After a read error, the map has no read-ahead. The meta pages are read first, since LMDB's own read of them
+ * would fail on a bad block nearby. */
+static unsigned read_errors_prepare(const struct lmdb_store *s)
+{
+    if (!disk_errors_get().has_any)
+        return 0;
+    (void)lmdb_file_check(s->path, &(struct lmdb_file_info){0}, &(const char *){NULL});
+    return MDB_NORDAHEAD;
+}
+
 enum err lmdb_env_up(struct lmdb_store *s)
 {
-    int rc = env_open(s, s->path, s->sync == STORE_SYNC_ALWAYS ? 0 : MDB_NOSYNC);
+    int rc = env_open(s, s->path, (s->sync == STORE_SYNC_ALWAYS ? 0 : MDB_NOSYNC) | read_errors_prepare(s));
     if (rc)
         return lmdb_fail(s, rc);
     int dead = 0;
@@ -263,6 +285,7 @@ enum err lmdb_env_up(struct lmdb_store *s)
     mdb_env_stat(s->env, &st);
     s->page_bytes = st.ms_psize;
     s->map_bytes = info.me_mapsize;
+    metas_lock(s);
     lmdb_room_begin(s);
     enum err e = tables_load(s);
     if (e == OK) {
@@ -283,6 +306,9 @@ void lmdb_env_down(struct lmdb_store *s)
         mdb_txn_abort(s->pin);
     s->pin = NULL;
     lmdb_sums_end(s);
+    if (s->locked_metas)
+        munmap(s->locked_metas, LMDB_METAS * s->page_bytes);
+    s->map = s->locked_metas = NULL;
     mdb_env_close(s->env);
     s->env = NULL;
 }

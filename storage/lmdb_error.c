@@ -34,3 +34,8 @@ enum err lmdb_err(int rc)
         return ERR_IO;
     }
 }
+
+const char *lmdb_strerror(int rc)
+{
+    return rc == LMDB_DAMAGED ? "damaged page" : mdb_strerror(rc == LMDB_UNREADABLE ? EIO : rc);
+}

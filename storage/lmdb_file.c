@@ -11,15 +11,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-ssize_t lmdb_file_read(int fd, void *buf, size_t n, off_t at)
-{
-    ssize_t got;
-    do
-        got = pread(fd, buf, n, at);
-    while (got < 0 && errno == EINTR);
-    return got;
-}
-
 static enum err pwrite_all(int fd, const void *buf, size_t n, off_t at)
 {
     const char *p = buf;
@@ -75,8 +66,9 @@ bool lmdb_meta_is_sound(const struct lmdb_meta_page *page, unsigned slot)
 static enum err metas_read(int fd, struct lmdb_meta_page pages[LMDB_METAS], const char **why)
 {
     off_t at = 0;
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM); /* read-ahead might meet a bad block */
     for (unsigned i = 0; i < LMDB_METAS; i++) {
-        ssize_t got = lmdb_file_read(fd, &pages[i], sizeof(pages[i]), at);
+        ssize_t got = disk_read(fd, &pages[i], sizeof(pages[i]), at);
         if (got < 0) {
             *why = "cannot be read";
             return ERR_IO;
@@ -134,23 +126,32 @@ enum err lmdb_file_check(const char *path, struct lmdb_file_info *info, const ch
 enum err lmdb_file_meta_get(int fd, size_t page_bytes, size_t txnid, struct lmdb_meta_page *page)
 {
     unsigned slot = txnid % LMDB_METAS;
-    if (lmdb_file_read(fd, page, sizeof(*page), (off_t)(slot * page_bytes)) != (ssize_t)sizeof(*page))
+    if (disk_read(fd, page, sizeof(*page), (off_t)(slot * page_bytes)) != (ssize_t)sizeof(*page))
         return ERR_IO;
     if (slot_fault(page, slot) || meta_fault(&page->meta) || page->meta.txnid != txnid)
         return ERR_CORRUPT;
     return OK;
 }
 
+/* The kernel has to read a block before it changes a part of it, so only a whole one replaces a bad block. */
+static enum err meta_page_write(int fd, const struct lmdb_meta_page *page)
+{
+    uint8_t block[DISK_BLOCK_BYTES] = {0};
+    const size_t page_bytes = page->meta.dbs[0].pad;
+    memcpy(block, page, sizeof *page);
+    return pwrite_all(fd, block, page_bytes < sizeof block ? page_bytes : sizeof block,
+                      (off_t)(page->head.pgno * page_bytes));
+}
+
 enum err lmdb_file_meta_set(int fd, const struct lmdb_meta_page *page)
 {
     struct lmdb_meta_page copy = *page, other = *page;
-    size_t page_bytes = page->meta.dbs[0].pad;
     other.meta.txnid--;
     copy.head.pgno = copy.meta.txnid % LMDB_METAS;
     other.head.pgno = other.meta.txnid % LMDB_METAS;
-    enum err e = pwrite_all(fd, &other, sizeof(other), (off_t)(other.head.pgno * page_bytes));
+    enum err e = meta_page_write(fd, &other);
     if (e == OK)
-        e = pwrite_all(fd, &copy, sizeof(copy), (off_t)(copy.head.pgno * page_bytes));
+        e = meta_page_write(fd, &copy);
     if (e == OK && fdatasync(fd) < 0)
         e = lmdb_err(errno);
     return e;
@@ -178,7 +179,7 @@ enum err lmdb_file_rewrite(int fd, uint64_t bytes)
     enum err e = OK;
     for (uint64_t at = 0; at < bytes && e == OK;) {
         size_t want = bytes - at < STEP ? (size_t)(bytes - at) : STEP;
-        ssize_t got = lmdb_file_read(fd, buf, want, (off_t)at);
+        ssize_t got = disk_read(fd, buf, want, (off_t)at);
         if (got <= 0)
             e = ERR_IO;
         else

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "storage/lmdb_store.h"
 
+#include <errno.h>
 #include <setjmp.h>
 #include <signal.h>
+#include <sys/mman.h>
 #include <ucontext.h>
 
 /* LMDB believes its pages. One that a disk has damaged ends the process by an assertion or a wild pointer,
@@ -17,12 +19,14 @@
 struct guard {
     jmp_buf back;
     const struct lmdb_store *store;
+    const uint8_t *retried_at; /* the address of the last SIGBUS */
+    unsigned retries;          /* of that access */
 };
 
 /* Of this thread; NULL outside lmdb_try(). */
 static _Thread_local struct guard *guard;
 
-enum { SIGNALS = 2, NULL_BYTES = 4096, BESIDE_BYTES = 256 * 1024 };
+enum { SIGNALS = 2, NULL_BYTES = 4096, BESIDE_BYTES = 256 * 1024, ACCESS_RETRIES_MAX = 8 };
 static const int signals[SIGNALS] = {SIGSEGV, SIGBUS};
 static struct sigaction before[SIGNALS];
 
@@ -44,14 +48,33 @@ static void pass_on(int i, siginfo_t *info, void *context)
         sigaction(signals[i], old, NULL); /* the instruction is tried again and ends the process */
 }
 
+/* What a SIGBUS means. MDB_SUCCESS: the block can be read alone, so the access is repeated. */
+static int bus_error_judge(struct guard *g, const uint8_t *at)
+{
+    const struct lmdb_store *s = g->store;
+    int fd;
+    g->retries = at == g->retried_at ? g->retries + 1 : 0;
+    g->retried_at = at;
+    if (!s->map || at < s->map || g->retries == ACCESS_RETRIES_MAX || mdb_env_get_fd(s->env, &fd) != 0)
+        return LMDB_UNREADABLE;
+    (void)madvise((void *)(uintptr_t)s->map, s->map_bytes,
+                  MADV_RANDOM); /* no read-ahead into the bad block */
+    const enum disk_verdict verdict = disk_block_judge(fd, at - s->map);
+    return verdict == DISK_READABLE ? MDB_SUCCESS : verdict == DISK_OUTAGE ? LMDB_UNREADABLE : LMDB_DAMAGED;
+}
+
 static void on_fault(int sig, siginfo_t *info, void *context)
 {
     /* Not a fault, but sent by somebody: si_code says so. */
     bool is_fault = info->si_code > 0;
     if (guard && is_fault && is_ours(guard->store, info->si_addr)) {
         const ucontext_t *interrupted = context;
+        const int error = errno, rc = sig == SIGBUS ? bus_error_judge(guard, info->si_addr) : LMDB_DAMAGED;
+        errno = error;
+        if (rc == MDB_SUCCESS)
+            return;
         pthread_sigmask(SIG_SETMASK, &interrupted->uc_sigmask, NULL); /* longjmp leaves it as it is here */
-        longjmp(guard->back, sig == SIGBUS ? LMDB_UNREADABLE : LMDB_DAMAGED);
+        longjmp(guard->back, rc);
     }
     pass_on(sig == SIGBUS, info, context);
 }
@@ -93,15 +116,15 @@ void lmdb_on_assert(MDB_env *env, const char *what)
 
 int lmdb_try(const struct lmdb_store *s, int (*fn)(void *ctx), void *ctx)
 {
-    struct guard g = {.store = s};
+    struct guard g = {.store = s}, *const outer = guard;
     signals_unblock();
     int left = setjmp(g.back);
     if (left) {
-        guard = NULL;
+        guard = outer;
         return left;
     }
     guard = &g;
     int rc = fn(ctx);
-    guard = NULL;
+    guard = outer;
     return rc;
 }

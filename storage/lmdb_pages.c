@@ -12,7 +12,7 @@ enum { SPARE_PAGES = 1 << 20 };
 
 static bool range_read(int fd, void *out, size_t n, size_t at)
 {
-    return lmdb_file_read(fd, out, n, (off_t)at) == (ssize_t)n;
+    return disk_read(fd, out, n, (off_t)at) == (ssize_t)n;
 }
 
 static struct lmdb_snapshot meta_read(int fd, unsigned slot, size_t page_bytes)
@@ -52,14 +52,6 @@ void lmdb_pages_init(struct lmdb_pages *f, int fd, struct lmdb_snapshot metas[LM
 
 /* ---- pages ---- */
 
-static bool pages_read(const struct lmdb_pages *f, void *out, size_t n, size_t at)
-{
-    const bool is_read = range_read(f->fd, out, n, at);
-    if (!is_read && f->has_read_failed)
-        *f->has_read_failed = true;
-    return is_read;
-}
-
 struct lmdb_page_head lmdb_page_head(const uint8_t *page)
 {
     struct lmdb_page_head head;
@@ -74,7 +66,8 @@ static bool differ_in_one_bit_at_most(uint64_t a, uint64_t b)
 
 bool lmdb_page_read(const struct lmdb_pages *f, size_t pgno, uint8_t *page)
 {
-    if (pgno < LMDB_METAS || pgno >= f->count || !pages_read(f, page, f->page_bytes, pgno * f->page_bytes))
+    if (pgno < LMDB_METAS || pgno >= f->count ||
+        !range_read(f->fd, page, f->page_bytes, pgno * f->page_bytes))
         return false;
     return differ_in_one_bit_at_most(lmdb_page_head(page).pgno, pgno);
 }
@@ -120,7 +113,7 @@ bool lmdb_entry_value(const struct lmdb_pages *f, const struct lmdb_entry *e, st
         return true;
     if (e->pgno >= f->count || n > STORE_VALUE_MAX + CHECKSUM_BYTES ||
         sizeof head + n > (uint64_t)(f->count - e->pgno) * f->page_bytes ||
-        !pages_read(f, &head, sizeof head, e->pgno * f->page_bytes))
+        !range_read(f->fd, &head, sizeof head, e->pgno * f->page_bytes))
         return false;
     const uint64_t pages = (sizeof head + n + f->page_bytes - 1) / f->page_bytes;
     if (pages <= head.pages ? !differ_in_one_bit_at_most(head.pgno, e->pgno)
@@ -129,7 +122,7 @@ bool lmdb_entry_value(const struct lmdb_pages *f, const struct lmdb_entry *e, st
     room->n = 0;
     uint8_t *p = buffer_add(room, n);
     *value = bytes_of(p, n);
-    return pages_read(f, p, n, e->pgno * f->page_bytes + sizeof head);
+    return range_read(f->fd, p, n, e->pgno * f->page_bytes + sizeof head);
 }
 
 /* ---- the order of the meta pages ---- */

@@ -11,8 +11,7 @@
 struct lmdb_pages {
     int fd;
     size_t page_bytes;
-    size_t count;          /* the whole pages that the file has */
-    bool *has_read_failed; /* is set when a page or a value cannot be read; may be NULL */
+    size_t count; /* the whole pages that the file has */
 };
 
 /* A record of a leaf, or a child of a branch. */

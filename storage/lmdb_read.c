@@ -192,6 +192,7 @@ struct read {
     MDB_val key;
     struct bytes *key_out;
     struct bytes *value_out;
+    bool is_at_value; /* LMDB has found the record, so a fault from now on is in its value */
     enum err result;
 };
 
@@ -215,6 +216,8 @@ static int get(void *ctx)
     struct lmdb_store *s = lmdb_store_of(q->reader->base.store);
     MDB_val v;
     int rc = mdb_get(q->reader->txn, s->dbi[q->table], &q->key, &v);
+    q->is_at_value = rc == MDB_SUCCESS;
+    atomic_signal_fence(memory_order_seq_cst);
     if (rc == MDB_SUCCESS)
         q->result = lmdb_value_check(s, q->table, bytes_of(q->key.mv_data, q->key.mv_size), &v, q->value_out);
     if (rc == MDB_SUCCESS && q->result != OK && q->reader->base.shows_damaged && is_value_readable(s, &v))
@@ -244,6 +247,8 @@ static int move(void *ctx)
     if (rc)
         return rc;
     *q->key_out = key;
+    q->is_at_value = true;
+    atomic_signal_fence(memory_order_seq_cst);
     q->result = lmdb_value_check(s, q->table, *q->key_out, &v, q->value_out);
     return MDB_SUCCESS;
 }
@@ -259,6 +264,14 @@ static enum err read_run(struct read *q, int (*fn)(void *ctx))
 {
     struct lmdb_reader *r = q->reader;
     int rc = lmdb_try(lmdb_store_of(r->base.store), fn, q);
+    if (rc == LMDB_DAMAGED && q->is_at_value) {
+        rc = MDB_SUCCESS;
+        q->result = ERR_CORRUPT;
+    }
+    if (rc == LMDB_DAMAGED)
+        lmdb_store_of(r->base.store)->damage.tables |= 1u << q->table;
+    if (rc && q->key_out)
+        *q->key_out = bytes_of(NULL, 0);
     r->is_spoilt |= rc != MDB_SUCCESS && rc != MDB_NOTFOUND;
     if ((rc == LMDB_DAMAGED || rc == LMDB_UNREADABLE) && r->cursors[q->table]) {
         mdb_cursor_close(r->cursors[q->table]); /* left in the middle of a move */
@@ -266,7 +279,7 @@ static enum err read_run(struct read *q, int (*fn)(void *ctx))
         r->renewed &= ~(1u << q->table);
     }
     const enum err e = rc ? lmdb_err(rc) : q->result;
-    if (e == ERR_CORRUPT || rc == LMDB_UNREADABLE)
+    if (e == ERR_CORRUPT)
         damage_note(q, rc);
     return e;
 }

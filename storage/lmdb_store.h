@@ -11,6 +11,7 @@
 
 #include "proto/base/list.h"
 #include "storage/damage.h"
+#include "storage/disk_read.h"
 #include "storage/lmdb_format.h"
 #include "storage/store_ops.h"
 
@@ -22,7 +23,7 @@
 struct lmdb_damage {
     size_t *pages; /* page numbers; sorted once they are protected */
     uint32_t pages_n, pages_cap;
-    atomic_uint tables; /* bit t: table t has a protected page, also one that was found later */
+    atomic_uint tables; /* bit t: table t has a page that cannot be used, also one that was found later */
 };
 
 struct lmdb_store {
@@ -41,6 +42,7 @@ struct lmdb_store {
     MDB_env *env; /* NULL while down */
     MDB_dbi dbi[STORE_TABLES];
     const uint8_t *map; /* where page 0 is mapped */
+    void *locked_metas; /* a second map of the meta pages; may be NULL. See metas_lock() */
     size_t page_bytes;
     size_t map_bytes;
     _Atomic uint32_t *page_sums; /* by page number; 0: none. See lmdb_sums.c */
@@ -120,6 +122,7 @@ enum err lmdb_compact(struct store *base, struct store_compaction *c);
 
 /* lmdb_error.c */
 enum err lmdb_err(int rc);
+const char *lmdb_strerror(int rc);
 
 /* lmdb_folder.c; the caller frees the path. */
 char *lmdb_path_in(const char *dir, const char *name);
@@ -132,8 +135,8 @@ bool lmdb_folder_lock(const char *dir, int *fd);
 
 /* lmdb_guard.c */
 enum {
-    LMDB_DAMAGED = -29000,    /* beside LMDB's codes: a page made no sense */
-    LMDB_UNREADABLE = -29001, /* the disk did not give a page back */
+    LMDB_DAMAGED = -29000,    /* beside LMDB's codes: a page made no sense, or is a bad block */
+    LMDB_UNREADABLE = -29001, /* an outage of the disk (disk_read.h) */
 };
 /* Calls fn(ctx) and returns what it returns; when it runs into a broken page, one of the two above. A writing
  * transaction in which that happened can never be ended. */
@@ -160,8 +163,6 @@ enum err lmdb_file_revert(const char *path, size_t page_bytes, size_t txnid);
 enum err lmdb_file_rewrite(int fd, uint64_t bytes);
 /* Whether room for a few pages more can be had: tells a full disk from a broken one after a short write. */
 enum err lmdb_file_probe(int fd);
-/* pread() that goes on after a signal. */
-ssize_t lmdb_file_read(int fd, void *buf, size_t n, off_t at);
 
 /* lmdb_verify.c: reads all branch and leaf pages, and notes the damaged ones in s->damage. ERR_CORRUPT with
  * *why set if the store cannot be used without them; ERR_IO. */

@@ -54,7 +54,7 @@ static enum err checkpoint_get(struct lmdb_store *s, int fd, struct lmdb_checkpo
     memset(c, 0, sizeof(*c));
     for (unsigned i = 0; i < LMDB_CHECKPOINT_SLOTS; i++) {
         struct lmdb_checkpoint slot;
-        ssize_t n = pread(fd, &slot, sizeof(slot), (off_t)i * LMDB_CHECKPOINT_SLOT_BYTES);
+        ssize_t n = disk_read(fd, &slot, sizeof(slot), (off_t)i * LMDB_CHECKPOINT_SLOT_BYTES);
         if (n < 0)
             return lmdb_fail(s, errno);
         if (n == (ssize_t)sizeof(slot) && is_sound(&slot, i) && slot.number > c->number)
@@ -63,10 +63,13 @@ static enum err checkpoint_get(struct lmdb_store *s, int fd, struct lmdb_checkpo
     return c->number ? OK : ERR_NOTFOUND;
 }
 
+/* Writes the whole slot, which also replaces a bad block. */
 static int slot_write(int fd, unsigned slot, const struct lmdb_checkpoint *c)
 {
+    uint8_t block[LMDB_CHECKPOINT_SLOT_BYTES] = {0};
+    memcpy(block, c, sizeof *c);
     errno = 0;
-    if (pwrite(fd, c, sizeof(*c), (off_t)slot * LMDB_CHECKPOINT_SLOT_BYTES) != (ssize_t)sizeof(*c))
+    if (pwrite(fd, block, sizeof block, (off_t)slot * LMDB_CHECKPOINT_SLOT_BYTES) != (ssize_t)sizeof block)
         return errno ? errno : ENOSPC;
     return 0;
 }

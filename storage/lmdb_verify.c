@@ -41,10 +41,10 @@ static bool pages_claim(struct verifier *v, size_t pgno, size_t n)
     return true;
 }
 
-/* A page that the disk does not return is left to the guard: LMDB gets SIGBUS from it, not wrong bytes. */
+/* Returns false in an outage of the disk, which the caller of lmdb_verify() learns from disk_outages(). */
 static bool page_read(const struct verifier *v, size_t pgno, void *out, size_t n)
 {
-    return lmdb_file_read(v->fd, out, n, (off_t)(pgno * v->page_bytes)) == (ssize_t)n;
+    return disk_read(v->fd, out, n, (off_t)(pgno * v->page_bytes)) == (ssize_t)n;
 }
 
 static size_t size_get(const uint8_t *p)

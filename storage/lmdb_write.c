@@ -62,6 +62,15 @@ static int del_prefix(MDB_cursor *c, struct bytes prefix)
     return rc == MDB_NOTFOUND ? MDB_SUCCESS : rc;
 }
 
+static int value_blocks_touch(void *ctx)
+{
+    const MDB_val *v = ctx;
+    const volatile uint8_t *bytes = v->mv_data;
+    for (size_t at = 0; at < v->mv_size; at += DISK_BLOCK_BYTES)
+        (void)bytes[v->mv_size - 1 - at];
+    return MDB_SUCCESS;
+}
+
 /* What the transaction has under the key, its checksum taken off; stored->p NULL: nothing that is whole. Its
  * pages may be new ones, so lmdb_value_check(), which looks for them in the map, does not serve here. */
 static int stored_get(MDB_cursor *c, enum store_table t, struct bytes key, struct bytes *stored)
@@ -73,6 +82,10 @@ static int stored_get(MDB_cursor *c, enum store_table t, struct bytes key, struc
         return rc == MDB_NOTFOUND ? MDB_SUCCESS : rc;
     if (v.mv_size < CHECKSUM_BYTES || v.mv_size > (size_t)STORE_VALUE_MAX + CHECKSUM_BYTES)
         return MDB_SUCCESS;
+    if (v.mv_size > DISK_BLOCK_BYTES / 2) /* a bad block in a large value must not end the transaction */
+        rc = lmdb_try(mdb_env_get_userctx(mdb_txn_env(mdb_cursor_txn(c))), value_blocks_touch, &v);
+    if (rc)
+        return rc == LMDB_DAMAGED ? MDB_SUCCESS : EIO;
     struct bytes value = bytes_of(v.mv_data, v.mv_size - CHECKSUM_BYTES);
     if (be32_get(value.p + value.n) == checksum(t, key, value))
         *stored = value;
@@ -299,13 +312,14 @@ static bool op_check(struct page_check *k)
 }
 
 /* LMDB changes a copy of each page on the heap, where the guard cannot stop it. So the pages are verified
- * first. Returns false if the transaction needs a damaged one. Those that it may need, as neighbours or of
- * the free list, are only protected. */
-static bool pages_check(const struct commit *c)
+ * first. MDB_CORRUPTED: the transaction needs a damaged one. Those that it may need, as neighbours or of
+ * the free list, are only protected. EIO: the disk has an outage. */
+static int pages_check(const struct commit *c)
 {
     static const uint8_t last[] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
     struct page_check k = {
         .commit = c, .op = {.kind = STORE_DEL_PREFIX, .table = STORE_FREE_LIST}, .path.is_of_writer = true};
+    const uint64_t outages = disk_outages();
     bool are_sound = lmdb_try(c->s, main_check_run, &k) == MDB_SUCCESS;
     page_check(&k, STORE_FREE_LIST, bytes_of(NULL, 0), true);
     are_sound = are_sound && values_check(&k);
@@ -313,9 +327,11 @@ static bool pages_check(const struct commit *c)
     for (unsigned i = 0; i < c->n; i++)
         for (size_t at = 0; are_sound && store_batch_next(c->batches[i], &at, &k.op);)
             are_sound = op_check(&k);
+    if (disk_outages() != outages)
+        return EIO;
     if (!are_sound)
         store_damage_note(&c->s->base, k.op.table, bytes_of(NULL, 0));
-    return are_sound;
+    return are_sound ? MDB_SUCCESS : MDB_CORRUPTED;
 }
 
 /* ---- transactions ---- */
@@ -330,8 +346,9 @@ static int transact(struct commit *c)
     if (rc)
         return rc;
     c->taken_before = lmdb_room_taken(s, c->txn);
-    s->needs_damaged_page = !pages_check(c);
-    rc = s->needs_damaged_page ? MDB_CORRUPTED : lmdb_try(s, apply_all, c);
+    rc = pages_check(c);
+    s->needs_damaged_page = rc == MDB_CORRUPTED;
+    rc = rc ? rc : lmdb_try(s, apply_all, c);
     if (rc == MDB_SUCCESS)
         rc = lmdb_try(s, commit_txn, c);
     else if (!is_left(rc))
@@ -396,9 +413,11 @@ static enum err commit_failed(struct lmdb_store *s, int rc)
         e = ERR_NOSPC; /* LMDB answers EIO for a write that a full disk cut short */
     if (is_left(rc) && !store_has_damaged_pages(&s->base)) /* the pages of the tables were verified */
         store_damage_note(&s->base, STORE_FREE_LIST, bytes_of(NULL, 0));
+    if (is_left(rc) || s->needs_damaged_page) /* only a new file takes commits again */
+        s->damage.tables |= 1u << STORE_FREE_LIST;
     if (s->failures++ == 0)
         LOG(s->log, LOG_ERROR, "storage commit_failed error=\"%s\" reason=\"%s\"", err_name(e),
-            is_left(rc) || s->needs_damaged_page ? "damaged page" : mdb_strerror(rc));
+            lmdb_strerror(s->needs_damaged_page ? LMDB_DAMAGED : rc));
     if (!s->is_damaged)
         lmdb_down_check(s);
     return e;

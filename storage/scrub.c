@@ -10,7 +10,7 @@ static bool scrub_next(struct scrub *s, struct store_walk *w, const struct scrub
         return true;
     if (w->result == ERR_CORRUPT)
         step->on_damage(step->ctx, s->table, bytes_of(NULL, 0));
-    return step->is_of_file && w->result != ERR_NOTFOUND && store_walk_skip(w, s->key, &s->key_n);
+    return step->is_of_file && w->result == ERR_CORRUPT && store_walk_skip(w, s->key, &s->key_n);
 }
 
 /* ERR_AGAIN: the step has read its share. A damaged key may be out of order, so no step ends at one. */

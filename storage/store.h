@@ -11,9 +11,9 @@
  * store_commit() is called by one thread at a time; a reader belongs to one thread. STORE_META has a record
  * "format" of the store's own, which callers leave alone.
  *
- * Every value carries a checksum: a damaged value is reported as ERR_CORRUPT and never served. A page that
- * the disk cannot give back is ERR_IO: the LMDB store answers SIGBUS and SIGSEGV within its map by handlers
- * that it installs when it is opened, and unblocks these two signals in the threads that read. */
+ * Every value carries a checksum: a damaged value is reported as ERR_CORRUPT and never served. So is a bad
+ * block, and an outage of the disk is ERR_IO. The LMDB store answers SIGBUS and SIGSEGV in its map by
+ * handlers that it installs when it is opened, and unblocks these two signals in the threads that read. */
 
 #include "proto/base/err.h"
 #include "proto/base/log.h"

@@ -31,7 +31,7 @@ bool store_walk_skip(struct store_walk *w, uint8_t place[STORE_KEY_MAX], uint32_
         *place_n = (uint32_t)(bytes_put(place, w->prefix) - place);
     while (ops->page_end(w->reader, w->table, place, place_n)) {
         w->result = store_seek(w->reader, w->table, bytes_of(place, *place_n), &w->key, &w->value);
-        if (w->key.n || w->result == ERR_NOTFOUND)
+        if (w->key.n || w->result != ERR_CORRUPT)
             return is_at_record(w);
     }
     w->result = ERR_NOTFOUND;

@@ -9,8 +9,7 @@
 
 enum {
     COMMIT_BYTES = 4 << 20,
-    PROBE_BYTES = 64,   /* of a position, in the search for the end of a gap */
-    UNREADABLE_MAX = 8, /* places with read errors; more of them are an outage, and not bad sectors */
+    PROBE_BYTES = 64, /* of a position, in the search for the end of a gap */
 };
 
 struct rebuild {
@@ -18,12 +17,7 @@ struct rebuild {
     struct store *to;
     struct store_batch batch;
     bool has_skipped_rows;
-    uint32_t unreadable_n;
-    struct unreadable {
-        enum store_table table;
-        uint8_t key[STORE_KEY_MAX]; /* this record or the next good one could not be read */
-        uint32_t key_n;
-    } unreadable[UNREADABLE_MAX];
+    bool has_outage; /* a seek has failed with ERR_IO */
 };
 
 static enum err batch_commit(struct rebuild *r, size_t bytes_min)
@@ -36,41 +30,21 @@ static enum err batch_commit(struct rebuild *r, size_t bytes_min)
     return e;
 }
 
-/* Returns OK if the rebuild may go on without what a read with the result e has failed to give. */
-static enum err failure_note(struct rebuild *r, enum err e, enum store_table table, struct bytes key)
-{
-    if (e != ERR_IO || r->unreadable_n == UNREADABLE_MAX)
-        return e == ERR_CORRUPT ? OK : e;
-    struct unreadable *u = &r->unreadable[r->unreadable_n++];
-    u->table = table;
-    u->key_n = key.n;
-    bytes_put(u->key, key);
-    return OK;
-}
-
-static bool have_failures_lasted(const struct rebuild *r)
-{
-    for (const struct unreadable *u = r->unreadable; u < r->unreadable + r->unreadable_n; u++) {
-        struct bytes key, value;
-        enum err e = store_seek(r->reader, u->table, bytes_of(u->key, u->key_n), &key, &value);
-        if (e == OK)
-            e = store_next(r->reader, &key, &value);
-        while (e == ERR_CORRUPT && key.n)
-            e = store_next(r->reader, &key, &value);
-        if (e != ERR_IO)
-            return false;
-    }
-    return true;
-}
-
 /* ---- the end of a gap ---- */
 
-static bool is_readable(const struct rebuild *r, uint32_t copy, const uint8_t position[PROBE_BYTES])
+static enum err position_seek(struct rebuild *r, uint32_t copy, struct bytes position, struct bytes *key,
+                              struct bytes *value)
 {
     uint8_t from[STORE_KEY_MAX];
+    const enum err e = store_seek(r->reader, ROWS_TABLE, position_key(from, copy, position), key, value);
+    r->has_outage |= e == ERR_IO;
+    return e;
+}
+
+static bool is_readable(struct rebuild *r, uint32_t copy, const uint8_t position[PROBE_BYTES])
+{
     struct bytes key, value;
-    const enum err e = store_seek(r->reader, ROWS_TABLE,
-                                  position_key(from, copy, bytes_of(position, PROBE_BYTES)), &key, &value);
+    const enum err e = position_seek(r, copy, bytes_of(position, PROBE_BYTES), &key, &value);
     return e == OK || e == ERR_NOTFOUND;
 }
 
@@ -82,7 +56,7 @@ static void bit_flip(uint8_t position[PROBE_BYTES], unsigned bit)
 /* Moves the cursor to just before the next good row. The store cannot step over a damaged page, it can only
  * say whether a seek works. So this sets the bits of the position from the last one on until a seek works,
  * and then bisects. Returns false if the copy has no readable row behind the cursor. */
-static bool gap_pass(const struct rebuild *r, uint32_t copy, struct buffer *cursor)
+static bool gap_pass(struct rebuild *r, uint32_t copy, struct buffer *cursor)
 {
     uint8_t probe[PROBE_BYTES] = {0};
     unsigned bit = 8 * PROBE_BYTES;
@@ -110,13 +84,10 @@ static bool gap_pass(const struct rebuild *r, uint32_t copy, struct buffer *curs
 /* Adds the gap behind the cursor, and moves the cursor over it. ERR_NOTFOUND: the gap ends the copy. */
 static enum err gap_add(struct rebuild *r, uint32_t copy, struct buffer *cursor, struct buffer *gaps)
 {
-    uint8_t from[STORE_KEY_MAX];
     struct buffer low = {0};
     struct bytes key, value, high = bytes_of(NULL, 0);
     buffer_put(&low, buffer_bytes(cursor));
-    if (gap_pass(r, copy, cursor) &&
-        store_seek(r->reader, ROWS_TABLE, position_key(from, copy, buffer_bytes(cursor)), &key, &value) ==
-            OK &&
+    if (gap_pass(r, copy, cursor) && position_seek(r, copy, buffer_bytes(cursor), &key, &value) == OK &&
         key.n > COPY_PREFIX_BYTES && be32_get(key.p) == copy) {
         high = bytes_of(key.p + COPY_PREFIX_BYTES, key.n - COPY_PREFIX_BYTES);
         store_batch_put(&r->batch, ROWS_TABLE, key, value);
@@ -130,7 +101,6 @@ static enum err gap_add(struct rebuild *r, uint32_t copy, struct buffer *cursor,
 
 static enum err rows_copy(struct rebuild *r, uint32_t copy, struct buffer *gaps)
 {
-    uint8_t key[STORE_KEY_MAX];
     struct buffer cursor = {0}, ops = {0}, spans = {0};
     struct span span;
     enum err e = OK;
@@ -138,10 +108,8 @@ static enum err rows_copy(struct rebuild *r, uint32_t copy, struct buffer *gaps)
         ops.n = 0;
         e = span_scan_step(&(struct span_scan){copy, &cursor, COMMIT_BYTES, &ops, &spans}, r->reader);
         ops_apply(&r->batch, copy, buffer_bytes(&ops));
-        if (e != OK && e != ERR_NOTFOUND) {
-            e = failure_note(r, e, ROWS_TABLE, position_key(key, copy, buffer_bytes(&cursor)));
-            e = e == OK ? gap_add(r, copy, &cursor, gaps) : e;
-        }
+        if (e == ERR_CORRUPT)
+            e = gap_add(r, copy, &cursor, gaps);
         e = e == OK ? batch_commit(r, COMMIT_BYTES) : e;
     }
     for (size_t at = 0; span_next(buffer_bytes(&spans), &at, &span);)
@@ -155,15 +123,14 @@ static enum err rows_copy(struct rebuild *r, uint32_t copy, struct buffer *gaps)
 static enum err log_copy(struct rebuild *r, const struct group_record *record)
 {
     uint8_t room[LOG_KEY_BYTES];
-    enum err e = OK, before = OK;
+    enum err e = OK;
     for (uint64_t index = record->base + 1; e == OK && index <= record->last_index; index++) {
         struct bytes value, key = group_log_key(room, record->copy, index);
         const enum err read = store_get(r->reader, LOG_TABLE, key, &value);
         if (read == OK)
             store_batch_put(&r->batch, LOG_TABLE, key, value);
-        else if (read != ERR_NOTFOUND && read != before)
-            e = failure_note(r, read, LOG_TABLE, key);
-        before = read;
+        else if (read != ERR_NOTFOUND && read != ERR_CORRUPT)
+            e = read;
         e = e == OK ? batch_commit(r, COMMIT_BYTES) : e;
     }
     return e;
@@ -199,7 +166,7 @@ static enum err peers_copy(struct rebuild *r)
     struct store_walk w = {.reader = r->reader, .table = RECORDS_TABLE};
     struct peer_record peer;
     while (store_walk_next(&w)) {
-        if (w.result != OK || w.key.n != 9 || (w.key.p[0] != 'p' && w.key.p[0] != 'P'))
+        if (w.result != OK || !is_peer_record_key(w.key))
             continue;
         const enum err e = peer_record_get(r->reader, be64_get(w.key.p + 1), &peer);
         if (e != OK)
@@ -227,7 +194,7 @@ static enum err all_copy(struct rebuild *r)
             damage_record_put(&r->batch, i, copies[i], bytes_of(NULL, 0));
     }
     e = e == OK ? batch_commit(r, 0) : e;
-    return e == OK && !have_failures_lasted(r) ? ERR_IO : e;
+    return e == OK && r->has_outage ? ERR_IO : e;
 }
 
 enum err rebuild_store(struct store *from, struct store *to, struct log_sink *log)

@@ -10,7 +10,7 @@
 #include "cluster/raft/records.h"
 
 /* `to` is empty, and nothing else uses either store. ERR_CORRUPT: a record and its duplicate are damaged.
- * ERR_IO: the disk fails as a whole, or its read errors have passed meanwhile; the caller tries again later.
+ * ERR_IO: the disk has an outage, and the caller tries again later.
  * Other errors as store_commit(). */
 MUST_USE enum err rebuild_store(struct store *from, struct store *to, struct log_sink *log);
 

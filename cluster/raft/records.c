@@ -215,6 +215,11 @@ uint64_t group_record_term(const struct group_record *r, uint64_t index)
     return 0;
 }
 
+bool is_peer_record_key(struct bytes key)
+{
+    return key.n == 9 && (key.p[0] == 'p' || key.p[0] == 'P');
+}
+
 void peer_record_put(struct store_batch *b, const struct peer_record *r)
 {
     uint8_t key[KEY_MAX];

@@ -90,6 +90,7 @@ struct peer_record {
 
 void node_record_put(struct store_batch *b, const struct node_record *r);
 void group_record_put(struct store_batch *b, uint32_t group, const struct group_record *r);
+bool is_peer_record_key(struct bytes key); /* also that of a duplicate */
 void peer_record_put(struct store_batch *b, const struct peer_record *r);
 void damage_record_put(struct store_batch *b, uint32_t group, uint32_t copy, struct bytes gaps);
 void damage_record_del(struct store_batch *b, uint32_t group);

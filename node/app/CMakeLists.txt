@@ -93,6 +93,7 @@ covey_library(NAME node_app
     reload.c
     restart_diff.c
     salvage/access.c
+    salvage/healing.c
     salvage/node_salvage.c
     salvage/sessions.c
     setting_info.c

@@ -18,7 +18,7 @@
 #include "node/app/notify.h"
 #include "node/app/plugins.h"
 #include "node/app/reload.h"
-#include "node/app/salvage/node_salvage.h"
+#include "node/app/salvage/healing.h"
 #include "node/bridge/bridge_manager.h"
 #include "node/core/clock/own_time.h"
 #include "node/core/roam/roster.h"
@@ -384,9 +384,9 @@ static void signals_block(sigset_t *set)
  * this changes nothing any more. */
 static int signals_await(struct parts *p, const sigset_t *set)
 {
-    int number = 0;
     for (;;) {
-        if (sigwait(set, &number) != 0)
+        const int number = healing_signal_await(p, set);
+        if (number < 0)
             continue;
         if (number != SIGHUP)
             return number;
@@ -408,7 +408,7 @@ static enum err parts_run(struct parts *p, const sigset_t *set)
             COVEY_VERSION, (unsigned long long)p->conf->node.workers, (unsigned long long)p->boot.epoch);
         notify_start(p->notify);
         int number = signals_await(p, set);
-        p->restarts = number == SIGNAL_RESTART;
+        p->restarts = number == SIGNAL_RESTART || p->is_damaged;
         LOG(p->log, LOG_NOTICE, "node stopping signal=%d", number);
     } else {
         LOG(p->log, LOG_ERROR, "node did not start error=\"%s\"", err_name(e));
@@ -418,18 +418,22 @@ static enum err parts_run(struct parts *p, const sigset_t *set)
 }
 
 /* Runs the parts until they are not to restart. A node that cannot start with a new membership goes on
- * without it. One with a damaged store may heal itself, once. Returns the exit status. */
+ * without it. One with a damaged store may heal itself. Returns the exit status. */
 static int starts_run(const struct config *conf, const char *const *env, struct log_sink *log,
                       const sigset_t *set)
 {
     struct parts p = {0};
     struct config *owned = NULL;
-    bool is_new_member = false, has_tried_healing = false;
+    bool is_new_member = false;
     enum err e;
     do {
-        p = (struct parts){
-            .conf = conf, .env = env, .log = log, .boot_wall_ms = wall_ms(), .restart = p.next_restart};
-        p.may_heal = conf->cluster.enable && !has_tried_healing;
+        p = (struct parts){.conf = conf,
+                           .env = env,
+                           .log = log,
+                           .boot_wall_ms = wall_ms(),
+                           .restart = p.next_restart,
+                           .healing = p.healing};
+        p.may_heal = conf->cluster.enable && p.healing == HEALING_UNTRIED;
         p.reload = reload_new(conf, env, log);
         e = parts_run(&p, set);
         struct config *reloaded = reload_end(p.reload);
@@ -437,13 +441,7 @@ static int starts_run(const struct config *conf, const char *const *env, struct 
             config_free(owned);
             conf = owned = reloaded;
         }
-        if (p.is_damaged && p.may_heal) {
-            const enum err healing = node_heal(conf, log);
-            has_tried_healing = true;
-            p.restarts = healing == OK || p.has_damaged_pages;
-            p.is_damaged = healing == ERR_CORRUPT;
-            p.next_restart = p.restart;
-        }
+        healing_run(&p, conf);
         if (e != OK && is_new_member && !p.restarts) {
             LOG(log, LOG_ERROR, "cluster membership removed what=\"the node starts as a single node\"");
             p.next_conf = membership_undo(conf, env);
@@ -459,9 +457,7 @@ static int starts_run(const struct config *conf, const char *const *env, struct 
         }
     } while (p.restarts);
     if (p.is_damaged)
-        LOG(log, LOG_ERROR,
-            "node store is damaged dir=\"%s\" what=\"to save what can be read, run: covey%s%s salvage\"",
-            conf->node.data_dir, conf->file ? " --config " : "", conf->file ? conf->file : "");
+        healing_refusal_log(conf, log);
     config_free(owned);
     return p.is_damaged ? EX_DATAERR : e != OK;
 }

@@ -52,9 +52,10 @@ struct parts {
     struct restart restart;      /* that has caused this start */
     struct restart next_restart; /* written by the cluster thread, and read after its end */
     bool is_key_stored, restarts;
-    bool is_damaged; /* the start has failed on damage in the node's own store */
+    bool is_damaged; /* the parts have stopped on damage in the node's own store */
     bool may_heal;   /* the start ends at damaged pages too, so that a salvage can replace the store */
     bool has_damaged_pages;
+    enum { HEALING_UNTRIED, HEALING_DONE, HEALING_FAILED } healing; /* the last one of this process */
 };
 
 /* For admin_conf.membership_set. */

@@ -191,7 +191,7 @@ enum err parts_admin_start(struct parts *p)
         .key_controls_access = config_setting_controls_access,
         .membership_set = parts_membership_set,
         .reload_ctx = p,
-        .is_conf_stale = p->restart.is_due,
+        .is_conf_stale = p->restart.is_due || p->healing != HEALING_UNTRIED,
         .authn = p->authn,
         .authz = p->authz,
         .acl_file = p->acl_file,

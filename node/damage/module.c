@@ -5,8 +5,38 @@
 #include "node/admin/health/health.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
+#include "proto/base/clock.h"
+#include "storage/disk_read.h"
 
 extern const struct api_route api_routes_damage[];
+
+enum { OUTAGE_ALARM_MS = 60000 };
+
+static const struct alarm_help disk_alarms[] = {
+    {
+        "Disk and process",
+        "disk_read_error",
+        LEVEL_WARNING,
+        "The disk has failed to read a file of a store. A bad block counts as damage, which a cluster "
+        "repairs. "
+        "Nothing is given up while the disk fails as a whole.",
+        "Check the disk with `dmesg` and `smartctl`, and replace it. After a bad block, the alarm lasts "
+        "until "
+        "the node is restarted.",
+    },
+    {0},
+};
+
+static void read_errors_judge(struct health *h)
+{
+    const struct disk_errors errors = disk_errors_get();
+    const struct health_finding f = {.alarm = disk_alarms};
+    if (errors.outage_ms && mono_ms() - errors.outage_ms < OUTAGE_ALARM_MS)
+        health_add(h, f, "The disk has failed as a whole in the last minute. Check it and its connection");
+    else if (errors.bad_blocks)
+        health_add(h, f, "The disk has read errors: check or replace it. Bad blocks: %u, the last in %s",
+                   errors.bad_blocks, errors.path);
+}
 
 static void damage_module_tick(struct admin_env *env, uint64_t wall_ms)
 {
@@ -20,6 +50,7 @@ static void damage_judge(struct admin_env *env, struct health *h)
     const unsigned closes = env->closes;
     const struct health_finding f = {.alarm = &health_alarms[ALARM_STORE_DAMAGED],
                                      .not_ready = closes & CLOSES_CLIENTS ? "its store is damaged" : NULL};
+    read_errors_judge(h);
     if (closes & CLOSES_CLIENTS)
         health_add(
             h, f,
@@ -60,6 +91,7 @@ static void damage_finish(struct admin_env *env)
 
 const struct admin_module damage_module = {
     .routes = {api_routes_damage},
+    .alarms = {disk_alarms},
     .tick = damage_module_tick,
     .judge = damage_judge,
     .tables = {.on_peer_whole = damage_on_peer_whole},

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/io/ioconn_private.h"
 
+#include "node/io/memory/spool.h"
 #include "proto/base/check.h"
 
 #include <stdlib.h>
@@ -182,6 +183,8 @@ static ssize_t send_all(struct ioconn *ic)
         size_t all = 0;
         ssize_t r;
 
+        if (ic->transport && out->segs_n && !spool_output_load(out, iov, &n))
+            return TRANSPORT_LOST;
         for (int i = 0; i < n; i++)
             all += iov[i].iov_len;
         r = transport_send(ic->transport, ic->fd, &w->env, iov, n);

@@ -426,6 +426,8 @@ static ssize_t ws_send(struct transport *t, struct transport_env *env, const str
     /* Only where each packet has its own frame is there more than one. */
     while (r > 0 && is_between_frames(ws) &&
            (k = transport_iov_behind(rest, IOV_BELOW_MAX, iov, n, (size_t)sent)) > 0) {
+        if (ws->conf->is_frame_a_packet && !packet_bytes(rest, k, 0))
+            break; /* the offer ends within a fixed header */
         r = frame_send(ws, env, rest, k);
         sent += r > 0 ? r : 0;
     }

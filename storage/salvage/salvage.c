@@ -13,6 +13,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -47,7 +48,10 @@ const char *salvage_table_name(enum store_table t)
 static enum err old_store_read(struct salvage *s, const char *path)
 {
     struct lmdb_checkpoint checkpoint;
+    const uint64_t outages = disk_outages();
     s->fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (s->fd < 0 && errno == ENOENT && lmdb_folder_has(s->dir, JOURNAL_FILE_NAME))
+        s->fd = memfd_create("store", MFD_CLOEXEC); /* a deleted store has lost as much as an empty file */
     if (s->fd < 0)
         return errno == ENOENT ? salvage_fail(s, ERR_NOTFOUND, "it has no store") : errno_fail(s);
     char *checkpoint_path = lmdb_path_in(s->dir, "checkpoint");
@@ -59,6 +63,8 @@ static enum err old_store_read(struct salvage *s, const char *path)
         return salvage_fail(s, ERR_VERSION, "its store was written by a newer version");
     salvage_key_delete(s->records, STORE_META, bytes_str(STORE_FORMAT_KEY)); /* the new store has its own */
     s->losses.is_damaged = s->losses.is_damaged || lmdb_has_damaged_pages(s->dir);
+    if (s->has_read_failed || disk_outages() != outages)
+        return salvage_fail(s, ERR_IO, "its files cannot be read now; check the disk, and try again");
     return OK;
 }
 
@@ -88,12 +94,8 @@ enum err salvage_open(struct salvage **out, const char *dir)
 enum err salvage_open_exact(struct salvage **out, const char *dir)
 {
     const enum err e = salvage_begin(out, dir, true);
-    struct salvage *s = *out;
-    if (e != OK)
-        return e;
-    return s->has_read_failed                                   ? ERR_IO
-           : s->losses.commits || s->losses.has_unknown_commits ? ERR_CORRUPT
-                                                                : OK;
+    const struct salvage_losses *losses = &(*out)->losses;
+    return e == OK && (losses->commits || losses->has_unknown_commits) ? ERR_CORRUPT : e;
 }
 
 static void scratch_remove(const struct salvage *s)
@@ -162,7 +164,7 @@ enum err salvage_copy(struct salvage *s, struct store *to)
     }
     e = e == OK && b.ops ? store_commit(to, &list, 1) : e;
     store_batch_fini(&b);
-    if (e == OK && s->is_exact && s->has_read_failed)
+    if (e == OK && s->has_read_failed)
         return ERR_IO;
     return e == OK ? store_sync_now(to) : e;
 }
@@ -179,7 +181,7 @@ static enum err new_store_build(struct salvage *s, uint64_t map_bytes_max)
         store_close(to);
     }
     free(scratch);
-    if (e == OK && s->has_read_failed)
+    if (s->has_read_failed)
         return salvage_fail(s, ERR_IO, "the disk has not returned a record that it returned before");
     return salvage_fail(s, e,
                         e == ERR_NOSPC ? "the disk is full, or storage.map_size is too small" : err_name(e));

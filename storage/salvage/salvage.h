@@ -36,11 +36,10 @@ struct salvage_losses {
 };
 
 /* Locks the folder and reads the store. *out is the caller's also after an error, which salvage_why()
- * explains. ERR_NOTFOUND: there is no store. ERR_LOCKED, ERR_VERSION, ERR_IO. */
+ * explains. ERR_NOTFOUND: there is no store. ERR_IO: a read error that may pass. ERR_LOCKED, ERR_VERSION. */
 MUST_USE enum err salvage_open(struct salvage **out, const char *dir);
 /* As salvage_open(), but takes only the records that the trees of the last commit lead to. So a record may be
- * missing, but none is outdated. ERR_CORRUPT: a commit may be lost. ERR_IO also if any read has failed, since
- * that may pass. */
+ * missing, but none is outdated. ERR_CORRUPT: a commit may be lost. */
 MUST_USE enum err salvage_open_exact(struct salvage **out, const char *dir);
 void salvage_close(struct salvage *s); /* NULL is fine */
 const char *salvage_why(const struct salvage *s);

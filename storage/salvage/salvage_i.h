@@ -27,7 +27,7 @@ struct salvage {
     struct salvage_losses losses;
     bool is_exact;           /* see salvage_open_exact() */
     bool is_journal_counted; /* `unread` of the journal is exact */
-    bool has_read_failed;    /* of a value that was intact; if is_exact, of anything */
+    bool has_read_failed;    /* of a value that was intact, or of the journal's file */
     struct buffer value;
     const char *why;
 };

@@ -36,8 +36,7 @@ struct salvage_place salvage_place_of(const struct memtable_node *node)
 bool salvage_place_read(struct salvage *s, struct salvage_place place)
 {
     s->value.n = 0;
-    return lmdb_file_read(s->fd, buffer_add(&s->value, place.n), place.n, (off_t)place.offset) ==
-           (ssize_t)place.n;
+    return disk_read(s->fd, buffer_add(&s->value, place.n), place.n, (off_t)place.offset) == (ssize_t)place.n;
 }
 
 bool salvage_has(const struct salvage *s, enum store_table t, struct bytes key)

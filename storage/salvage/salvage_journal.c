@@ -74,7 +74,7 @@ static uint64_t range_apply(struct salvage *s, struct journal_range range)
     while (journal_walk_next(&w)) {
         if (w.result == OK && changes_apply(s, buffer_bytes(&w.record), 0))
             continue;
-        s->has_read_failed |= s->is_exact && w.result == ERR_IO;
+        s->has_read_failed |= w.result == ERR_IO;
         s->losses.commits++;
         told += !w.is_partial && suspects_add(s, buffer_bytes(&w.record));
     }

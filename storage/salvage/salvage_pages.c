@@ -429,7 +429,6 @@ void salvage_pages_read(struct salvage *s, const struct lmdb_meta *checkpoint)
     struct lmdb_snapshot metas[LMDB_METAS];
     bool is_sure;
     lmdb_pages_init(&p.file, s->fd, metas);
-    p.file.has_read_failed = s->is_exact ? &s->has_read_failed : NULL;
     p.pgno_mask = SIZE_MAX >> __builtin_clzll(p.file.count | metas[0].page.meta.last_pgno |
                                               metas[1].page.meta.last_pgno | 1);
     p.bits_bytes = p.file.count / 8 + 1;

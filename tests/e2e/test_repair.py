@@ -68,7 +68,7 @@ def wipe(node: Node) -> None:
     shutil.rmtree(os.path.join(node.data, "replicated"))
 
 
-class RepairTest(PartitionCase):
+class RepairCase(PartitionCase):
     def stopped_cluster(self, settings: dict[str, object] | None = None) -> Cluster:
         """Three nodes that are down, with one queued message for each of IDS in all copies."""
         nodes = self.replicated(settings)
@@ -115,6 +115,8 @@ class RepairTest(PartitionCase):
     def total(self, nodes: Cluster, name: str) -> int:
         return sum(node.counted(name) for node in nodes if node.is_alive())
 
+
+class RepairTest(RepairCase):
     def test_bits_on_all_disks_and_then_a_lost_disk_lose_nothing(self) -> None:
         """Without a scrub, it is the fills of the empty node that meet the damage."""
         nodes = self.stopped_cluster(NO_SCRUB)

@@ -11,11 +11,11 @@ from harness import Node, until, wire
 from test_salvage import SESSIONS, SalvageCase, commits, flip, flip_in_commits, meta_pages, payload
 
 
-class Replicas(SalvageCase):
-    def crashed_under_load(self, late_filter: str = "") -> tuple[Cluster, int]:
+class ReplicaCase(SalvageCase):
+    def crashed_under_load(self, late_filter: str = "", disk: str | None = None) -> tuple[Cluster, int]:
         """Three killed nodes whose replicated stores have messages in their journals, and how many each session has. The first
         session's subscription of late_filter is only in the journals too."""
-        nodes, count = self.replicated(), 0
+        nodes, count = self.replicated(disk=disk), 0
         for name in SESSIONS:
             client = self.stored(nodes[0], name)
             client.subscribe(f"q/{name}", qos=1)
@@ -65,6 +65,8 @@ class Replicas(SalvageCase):
             lacking += len(sent - got)
         return lacking
 
+
+class Replicas(ReplicaCase):
     def test_bits_in_journals_and_pages_and_a_lost_disk_cost_no_vote_and_no_message(self) -> None:
         nodes, count = self.crashed_under_load()
         chance = random.Random(1)

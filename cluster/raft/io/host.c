@@ -9,6 +9,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "storage/disk_read.h"
 
 #include <event2/event.h>
 #include <sodium.h>
@@ -28,8 +29,9 @@ struct host {
     bool is_in_turn, is_called, is_aside_due, is_rebuild_due, keeps_copies, is_full;
     bool is_cramped; /* the end of the file has reached the reserve, and what is free may be scattered */
     struct commit_pace pace;
-    bool is_delayed; /* a commit, in this turn */
-    bool is_lazy;    /* the commit under way */
+    bool is_delayed;  /* a commit, in this turn */
+    bool is_lazy;     /* the commit under way */
+    uint64_t outages; /* disk_outages() when the store was opened */
     uint64_t room_due_ms;
     uint64_t capacity, capacity_due_ms; /* the file system is not asked after each commit */
     uint64_t *members;                  /* NULL: not told yet */
@@ -187,6 +189,7 @@ static void node_close(struct host *h)
 static enum err node_open(struct host *h)
 {
     static const struct multiraft_host functions = {node_send, node_backlog, node_commit, node_may_commit};
+    h->outages = disk_outages();
     enum err e = volume_open(&h->volume, &h->volume_conf);
     if (e != OK)
         return e;
@@ -202,7 +205,6 @@ static enum err node_open(struct host *h)
     sizes_fit(&conf, volume_capacity(h->volume));
     e = multiraft_new(&h->node, &conf, mono_ms());
     if (e != OK) {
-        h->is_rebuild_due = e == ERR_IO;
         node_close(h);
         return e;
     }
@@ -231,7 +233,8 @@ static uint64_t raft_id_new(void)
 /* Opens what a salvage finds in the folder `aside`, or else an empty store. */
 static enum err node_salvage(struct host *h, const char *aside)
 {
-    volume_salvage(&h->volume_conf, aside, raft_id_new());
+    if (!volume_salvage(&h->volume_conf, aside, raft_id_new()))
+        return ERR_IO;
     const enum err e = node_open(h);
     if (e != ERR_CORRUPT)
         return e;
@@ -267,7 +270,8 @@ static void events_pass(struct host *h)
             h->keeps_copies = multiraft_keeps_copies(h->node);
             node_close(h);
             h->is_aside_due = event.kind == MULTIRAFT_SET_ASIDE;
-            h->is_rebuild_due = !h->is_aside_due;
+            /* After an outage the store is only opened again. Any damage that it has is met anew. */
+            h->is_rebuild_due = !h->is_aside_due && disk_outages() == h->outages;
             h->is_called = true;
         }
     }

@@ -3,6 +3,7 @@
 
 #include "cluster/raft/rebuild.h"
 #include "cluster/raft/salvaged.h"
+#include "storage/disk_read.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -80,14 +81,14 @@ static enum err salvage_run(const struct volume_conf *conf, const char *dir, uin
     return e;
 }
 
-/* A salvage also gets the intact rows of a damaged page, but only a rebuild can tell whether read errors
- * last. */
+/* A salvage comes first, since it also gets the intact rows of a damaged page. */
 enum err volume_rebuild(const struct volume_conf *conf)
 {
     struct store *from = NULL, *to = NULL;
-    if (salvage_run(conf, conf->dir, 0) == OK)
+    enum err e = salvage_run(conf, conf->dir, 0);
+    if (e == OK)
         return OK;
-    enum err e = store_open_in(&from, conf->dir, conf);
+    e = e == ERR_IO ? e : store_open_in(&from, conf->dir, conf);
     e = e == OK ? new_store_open(&to, conf) : e;
     e = e == OK ? rebuild_store(from, to, conf->log) : e;
     store_close(from);
@@ -97,13 +98,15 @@ enum err volume_rebuild(const struct volume_conf *conf)
     return e;
 }
 
-void volume_salvage(const struct volume_conf *conf, const char *aside, uint64_t id)
+bool volume_salvage(const struct volume_conf *conf, const char *aside, uint64_t id)
 {
-    enum err e = mkdir(conf->dir, 0700) == 0 ? OK : ERR_IO;
-    if (e == OK && salvage_run(conf, aside, 0) != OK)
+    const uint64_t outages = disk_outages();
+    enum err e = mkdir(conf->dir, 0700) == 0 ? salvage_run(conf, aside, 0) : ERR_IO;
+    if (e != OK && disk_outages() == outages)
         e = salvage_run(conf, aside, id);
     if (e != OK)
         LOG(conf->log, LOG_ERROR, "raft salvage_failed error=\"%s\"", err_name(e));
+    return e == OK || disk_outages() == outages || !aside_undo(aside, conf->dir);
 }
 
 /* The copy must leave room for the node's other files. */

@@ -11,8 +11,9 @@
 MUST_USE enum err volume_rebuild(const struct volume_conf *conf);
 /* Fills the place of a volume that was set aside with what a salvage finds in the folder `aside`. The node
  * gets the new Raft id if the salvage may have lost a vote or a commit. If the salvage fails, for example for
- * lack of room, the place stays empty. Logs the outcome. */
-void volume_salvage(const struct volume_conf *conf, const char *aside, uint64_t id);
+ * lack of room, the place stays empty. Returns false after an outage of the disk: the folder is then back in
+ * its place. Logs the outcome. */
+MUST_USE bool volume_salvage(const struct volume_conf *conf, const char *aside, uint64_t id);
 /* Sets a stale volume aside, and fills its place by salvaged_copy_snapshot(). If that fails, for example for
  * lack of room, the place stays empty. Errors as volume_set_aside(). */
 MUST_USE enum err volume_snapshot_keep(const struct volume_conf *conf, uint64_t id);

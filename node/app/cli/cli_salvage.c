@@ -4,6 +4,7 @@
 
 #include "node/app/config/folder.h"
 #include "node/app/salvage/node_salvage.h"
+#include "node/replication/io/replication.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -15,6 +16,24 @@ static bool salvage_refuse(const char *dir, const char *why)
     fflush(stdout);
     fprintf(stderr, "%s: %s.\nNothing was changed.\n", dir, why);
     return false;
+}
+
+/* A repair of the replicated store needs the node's peers, so the command only reports. Returns false if it
+ * cannot. */
+static bool replicated_tell(const char *dir)
+{
+    const enum err e = replication_survey(dir).result;
+    struct text report = {0};
+    if (e != ERR_CORRUPT)
+        return e == OK || e == ERR_NOTFOUND;
+    text_printf(&report,
+                "The store in %s/replicated is damaged. Start the node: it repairs that store by itself, "
+                "from the other nodes.\n",
+                dir);
+    salvage_bad_blocks_tell(&report);
+    fwrite(report.p, 1, report.n, stdout);
+    text_fini(&report);
+    return true;
 }
 
 static bool salvage_command(struct node_salvage *n, const struct cli *cli, const struct config *conf)
@@ -34,6 +53,8 @@ static bool salvage_command(struct node_salvage *n, const struct cli *cli, const
                n->room.free_bytes >> 20);
     if (e != OK)
         return salvage_refuse(dir, n->why);
+    if (!replicated_tell(dir))
+        return salvage_refuse(dir, "the store in its folder \"replicated\" cannot be read");
     if (!n->is_damaged) {
         printf("The store in %s has no damage. Nothing was changed.\n", dir);
         return true;

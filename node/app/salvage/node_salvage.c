@@ -4,8 +4,10 @@
 #include "node/damage/damage_list.h"
 #include "node/admin/replica/stored_state.h"
 #include "node/file/file_replace.h"
+#include "node/replication/io/replication.h"
 #include "proto/base/clock.h"
 #include "proto/rpc/node_id.h"
+#include "storage/disk_read.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -92,12 +94,21 @@ static void losses_tell(struct salvage *s, struct text *report)
         table_tell(s, t, report);
 }
 
+void salvage_bad_blocks_tell(struct text *report)
+{
+    const struct disk_errors errors = disk_errors_get();
+    if (errors.bad_blocks)
+        text_printf(report, "The disk has read errors. Bad blocks: %u, the last in %s.\n", errors.bad_blocks,
+                    errors.path);
+}
+
 /* ---- a node of a cluster ---- */
 
 #define ROSTER_PREFIX "member/"
 
-static bool has_peers(struct salvage *s, const struct config_cluster *c, bool *is_unknown)
+static bool has_peers(struct salvage *s, const struct config *conf, bool *is_unknown)
 {
+    const struct config_cluster *c = &conf->cluster;
     const struct bytes roster = bytes_str(ROSTER_PREFIX);
     const bool has_seeds = c->discovery_strategy == DISCOVERY_DNS || c->seeds.n > 1;
     if (!c->enable)
@@ -106,8 +117,8 @@ static bool has_peers(struct salvage *s, const struct config_cluster *c, bool *i
         return true;
     const bool is_roster_lost =
         salvage_has_gap(s, STORE_META, roster) || salvage_has_suspect(s, STORE_META, roster);
-    *is_unknown = is_roster_lost && !has_seeds;
-    return is_roster_lost && has_seeds;
+    *is_unknown = is_roster_lost && !has_seeds && !replication_survey(conf->node.data_dir).has_peers;
+    return is_roster_lost && !*is_unknown;
 }
 
 /* Closes the node until it has the tables of one of its present members, or an operator accepts the loss. */
@@ -182,13 +193,14 @@ enum err node_salvage_plan(struct node_salvage *n, const struct config *conf)
     n->is_damaged = e == OK && salvage_losses(n->store)->is_damaged;
     if (!n->is_damaged)
         return result_note(n, e);
-    n->is_member = has_peers(n->store, &conf->cluster, &may_have_peers);
+    n->is_member = has_peers(n->store, conf, &may_have_peers);
     const bool may_lack_access = salvage_may_lack_access(n->store);
     n->may_open_access = may_have_peers || (may_lack_access && !n->is_member);
     losses_tell(n->store, &n->report);
     salvage_sessions_mend(n->store, &n->report);
     if (!n->report.n)
         text_add(&n->report, "Nothing is lost.\n");
+    salvage_bad_blocks_tell(&n->report);
     if (may_lack_access)
         salvage_access_close(n->store, conf->node.data_dir, &n->report);
     if (n->is_member)
@@ -242,13 +254,13 @@ enum err node_heal(const struct config *conf, struct log_sink *log)
 {
     struct node_salvage n = {0};
     enum err e = node_salvage_plan(&n, conf);
-    if (!n.is_member)
+    if (!n.is_member && e != ERR_IO)
         e = ERR_CORRUPT;
     else if (e == OK)
         e = node_salvage_run(&n, conf);
     if (e == OK)
         report_log(&n, log);
-    else if (n.is_member)
+    else if (n.is_member || e == ERR_IO)
         LOG(log, LOG_ERROR, "store not salvaged reason=\"%s\" needed_mb=%" PRIu64, n.why,
             (n.room.needed_bytes >> 20) + 1);
     node_salvage_fini(&n);

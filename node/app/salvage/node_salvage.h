@@ -28,8 +28,10 @@ MUST_USE enum err node_salvage_plan(struct node_salvage *n, const struct config 
 /* Replaces the store. After an error, the old one is still in its place. */
 MUST_USE enum err node_salvage_run(struct node_salvage *n, const struct config *conf);
 void node_salvage_fini(struct node_salvage *n);
+/* Adds a line if this process has met bad blocks. */
+void salvage_bad_blocks_tell(struct text *report);
 
-/* For a node whose start has failed on damage: salvages the store if the node has peers. ERR_CORRUPT: that is
+/* For a node that has stopped on damage: salvages the store if the node has peers. ERR_CORRUPT: that is
  * left to an operator. Logs the outcome. */
 MUST_USE enum err node_heal(const struct config *conf, struct log_sink *log);
 

@@ -18,6 +18,7 @@ enum {
     SPOOL_FILES_MAX = 16384,      /* a quarter of the default of vm.max_map_count */
     SPOOL_SHARED_BYTES = 1 << 20, /* a payload of this size is looked for among the newest copies */
     SPOOL_COMPARISONS_MAX = 8,
+    SPOOL_LOAD_BYTES = 256 << 10,
 };
 
 /* The file of one job. Each copy begins at a page, so that it can be freed alone. */
@@ -69,6 +70,32 @@ static void spool_copy_free(struct spool *s, struct spool_copy *c)
     outfile_unref(&c->out);
 }
 
+/* Maps the pages, which fails where an access would raise SIGBUS. Linux before 5.14 cannot tell. */
+static bool spool_is_readable(const void *p, size_t n)
+{
+    enum { POPULATE_READ = 22 }; /* MADV_POPULATE_READ, which glibc has since 2.35 */
+    const size_t before = (uintptr_t)p % (size_t)sysconf(_SC_PAGESIZE);
+    return madvise((void *)((uintptr_t)p - before), before + n, POPULATE_READ) == 0 || errno != EFAULT;
+}
+
+bool spool_output_load(const struct outbuf *out, struct iovec *iov, int *n)
+{
+    bool has_file = false;
+    size_t left = SPOOL_LOAD_BYTES;
+    for (uint32_t i = 0; i < out->segs_n && i < (uint32_t)*n; i++)
+        has_file |= out->segs[i].is_file;
+    for (int i = 0; has_file && i < *n; i++) {
+        if (iov[i].iov_len >= left) {
+            iov[i].iov_len = left;
+            *n = i + 1;
+        }
+        left -= iov[i].iov_len;
+        if (!spool_is_readable(iov[i].iov_base, iov[i].iov_len))
+            return false;
+    }
+    return true;
+}
+
 static struct outfile *spool_copy_find(struct spool *s, struct bytes payload)
 {
     uint32_t comparisons = 0;
@@ -76,7 +103,8 @@ static struct outfile *spool_copy_find(struct spool *s, struct bytes payload)
         return NULL;
     list_each (l, &s->copies) {
         struct outfile *out = &container_of(l, struct spool_copy, link)->out;
-        if (bytes_eq(out->bytes, payload))
+        if (out->bytes.n == payload.n && spool_is_readable(out->bytes.p, payload.n) &&
+            bytes_eq(out->bytes, payload))
             return outfile_ref(out);
         if (out->bytes.n == payload.n && ++comparisons == SPOOL_COMPARISONS_MAX)
             break;

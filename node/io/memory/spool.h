@@ -18,4 +18,9 @@ void spool_stop(struct spool *s);
 /* No connection reads from the files any more. NULL is fine. */
 void spool_free(struct spool *s);
 
+/* For a transport that reads the output itself, where a bad block would end the process. If the n vectors
+ * from outbuf_iov() have spooled bytes, cuts them short and reads them in. Returns false after a read error.
+ */
+bool spool_output_load(const struct outbuf *out, struct iovec *iov, int *n);
+
 #endif

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The replicated store of a node that starts without its cluster: alone, or as a member of another one. */
 #include "cluster/raft/io/volume.h"
+#include "cluster/raft/records.h"
 #include "node/replication/io/file_loan.h"
 #include "node/replication/io/replication.h"
 #include "proto/base/log.h"
+#include "storage/salvage/salvage.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -34,6 +36,22 @@ bool replication_has_sessions(const struct replication_conf *conf)
     const bool is_found = file_has_sessions(file, REPLICATION_PARTITIONS);
     store_close(file);
     return is_found;
+}
+
+struct replication_survey replication_survey(const char *data_dir)
+{
+    char dir[PATH_MAX];
+    struct salvage *s;
+    const struct replication_conf conf = {.data_dir = data_dir};
+    if (replication_is_new(&conf))
+        return (struct replication_survey){.result = ERR_NOTFOUND};
+    struct replication_survey found = {.result = salvage_open(&s, dir_of(dir, &conf))};
+    if (found.result == OK && salvage_losses(s)->is_damaged)
+        found.result = ERR_CORRUPT;
+    for (struct salvage_walk w = {.salvage = s, .table = RECORDS_TABLE}; salvage_next(&w);)
+        found.has_peers |= is_peer_record_key(w.key);
+    salvage_close(s);
+    return found;
 }
 
 enum err replication_check_unused(const struct replication_conf *conf)

@@ -59,4 +59,11 @@ void replication_hand_over(struct replication *r, uint32_t wait_ms);
 void replication_stop(struct replication *r);
 void replication_free(struct replication *r); /* after the workers have ended */
 
+/* Reads the whole replicated store of a stopped node, and changes nothing. */
+struct replication_survey {
+    enum err result; /* ERR_CORRUPT: it is damaged. Else as salvage_open() */
+    bool has_peers;  /* the node has replicated with other nodes */
+};
+struct replication_survey replication_survey(const char *data_dir);
+
 #endif

@@ -23,6 +23,12 @@ bool replication_has_sessions(const struct replication_conf *conf)
     return false;
 }
 
+struct replication_survey replication_survey(const char *data_dir)
+{
+    (void)data_dir;
+    return (struct replication_survey){.result = ERR_NOTFOUND};
+}
+
 enum err replication_set_aside(const struct replication_conf *conf)
 {
     (void)conf;

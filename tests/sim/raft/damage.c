@@ -38,7 +38,7 @@ enum err flaws_read(const struct disk *d, enum store_table table, enum err e, st
     const bool is_unreadable = d->unreadable_until_ms > world.now_ms;
     if (is_unreadable || (f && is_page(f)))
         *key = bytes_of(NULL, 0);
-    return is_unreadable || (f && f->kind == FLAW_BAD_SECTOR) ? ERR_IO : f ? ERR_CORRUPT : e;
+    return is_unreadable ? ERR_IO : f ? ERR_CORRUPT : e;
 }
 
 static bool is_written(const struct flaw *f, const struct store_op *op)

@@ -28,7 +28,7 @@ enum flaw_kind {
     FLAW_VALUE,      /* the record reads as damaged until it is written or deleted */
     FLAW_KEY,        /* the same, but it has moved to a key with one more byte */
     FLAW_PAGE,       /* reads of a range of keys fail without a key, and so do all commits after one to it */
-    FLAW_BAD_SECTOR, /* the same, with ERR_IO */
+    FLAW_BAD_SECTOR, /* the same, since a store reports a bad block as a damaged page */
     FLAW_KINDS,
 };
 

@@ -346,7 +346,7 @@ static void test_random_damage_is_never_served(void **state)
     free(f.p);
 }
 
-/* Somebody cuts the file under a running store: pages cannot be had any more, as from a broken disk. */
+/* Somebody cuts the file under a running store: its pages are destroyed. */
 static int served_from_cut_file(struct place *p)
 {
     struct store *s;
@@ -361,7 +361,7 @@ static int served_from_cut_file(struct place *p)
     if (truncate(path, 16384) != 0)
         return 2;
     for (unsigned i = 0; i < RECORDS; i++)
-        errors += store_get(r, STORE_RETAINED, key_of(name, i), &value) == ERR_IO;
+        errors += store_get(r, STORE_RETAINED, key_of(name, i), &value) == ERR_CORRUPT;
     if (errors < RECORDS / 2)
         return 3;
     if (put_one(s, STORE_RETAINED, key_of(name, 7), bytes_str("x")) == OK)
