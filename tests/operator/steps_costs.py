@@ -108,7 +108,7 @@ async def api_v4(op: Operator, dice: Random) -> None:
     for suffix in ("", "_batch"):
         topic = f"{AREAS[0]}/v4{suffix}"
         for verb, is_subscribed in (("subscribe", True), ("publish", True), ("unsubscribe", False)):
-            item = {"clientid": device.name, "topic": topic, **({"payload": "0"} if verb == "publish" else {})}
+            item = {"clientid": device.name, "topic": topic, "qos": 1, **({"payload": "0"} if verb == "publish" else {})}
             await op.do(f"POST /api/v4/mqtt/{verb}{suffix}", [item] if suffix else item)
             await op.shows(f"/clients/{device.name}/subscriptions", topic, is_subscribed)
             await op.until(f"{device.name} gets {topic}", lambda: verb != "publish" or topic in device.latest)
