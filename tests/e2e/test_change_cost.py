@@ -2,6 +2,7 @@
 """What a change of a cluster setting costs, and the queues that outlive their settings."""
 import json
 import os
+import time
 import unittest
 from typing import Any
 
@@ -15,6 +16,7 @@ from wire import SESSION_EXPIRY
 from workers import GROUP, Workers, never, submit, work
 
 WAIT = 40
+LAST_MEMBER_SECONDS = 10      # for which the jobs of a group without settings outlive its last subscription
 EXAMPLE = "{jobs: {ack_timeout: 30s, max_attempts: 5, dead_letter_topic: dead}}"
 BRIDGE_ALARM, GROUP_ALARM = "bridge_orphaned/up", f"backlog_orphaned/{GROUP}"
 
@@ -312,6 +314,20 @@ class ThreeNodes(CostCase):
             cluster.start([nodes.index(leader)])
         self.queues_come_back(nodes[0])
         self.await_alarms(nodes)
+
+    def test_a_late_undo_keeps_the_jobs_until_a_worker_comes(self) -> None:
+        cluster, api = self.api_cluster(with_http=(0,))
+        nodes = list(cluster)
+        nodes[0].api = api
+        self.queues_fill(nodes[0])
+        self.ctl(nodes[0], "config", "unset", "shared_groups.jobs")
+        self.await_alarms(nodes, GROUP_ALARM)
+        time.sleep(LAST_MEMBER_SECONDS + 1)
+        self.ctl(nodes[0], "config", "undo", "shared_groups.jobs")
+        self.await_alarms(nodes)
+        self.assertEqual([line for node in nodes for line in node.log().splitlines() if "backlog deleted" in line], [])
+        worker = self.worker(nodes[0], "worker")
+        work([worker], lambda: sorted(worker.done) == [0, 1, 2])
 
     def test_queues_cross_by_former_topics_after_a_failover(self) -> None:
         cluster, hub = self.cluster(3), self.node()

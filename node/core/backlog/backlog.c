@@ -294,7 +294,8 @@ static bool backlog_is_needed(struct group_backlog *b)
     const uint64_t now_ms = b->shard->now_ms;
     if (backlog_is_dead_letters(b))
         return jobs_count(b) > 0 || now_ms < b->losses.until_ms;
-    if (backlog_members_online(b) >= 0) {
+    /* In a cluster, the route of the backlog's own subscription comes only after its commit. */
+    if (b->session->subs_n || backlog_members_online(b) >= 0) {
         b->had_route = true;
         b->since_ms = now_ms;
         return true;
