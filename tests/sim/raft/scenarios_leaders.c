@@ -263,6 +263,8 @@ static void message_give(struct node *from, struct node *to, RaftMessage message
     message.group_id = group_at(to, 0)->record.identity.id;
     frame.from = from->disk->id;
     frame.boot = from->raft->boot;
+    frame.generation = from->raft->record.generation;
+    frame.contact_generation = from->raft->contact_generation;
     frame.to = to->disk->id;
     frame.to_boot = to->raft->boot;
     frame.n_messages = 1;
