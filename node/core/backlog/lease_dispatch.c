@@ -97,7 +97,7 @@ static struct lease *lease_next(struct group_backlog *b)
            queue_fetch(b->session, q->sent)) {
         const struct slot *job = ring_at(&q->win, q->sent);
         if (!job->msg) {
-            sendq_done(q, q->sent++);
+            queue_skip(b->session);
             continue;
         }
         const uint32_t turn = b->turn;

@@ -61,7 +61,7 @@ struct slot *history_oldest(struct history *h)
             return NULL;
         if (ring_at(&q->win, q->sent)->msg)
             return ring_at(&q->win, q->sent);
-        sendq_done(q, q->sent++);
+        queue_skip(s);
     }
     if (!sendq_is_waiting(q))
         queue_on_drained(s);

@@ -83,8 +83,7 @@ static bool pass_over(struct session *s, struct slot *slot, uint64_t seq)
 {
     struct sendq *q = s->q;
     if (slot->state == SLOT_DONE) {
-        q->sent++;
-        sendq_done(q, seq);
+        queue_skip(s);
         return true;
     }
     if (slot->state == SLOT_RELEASED) {

@@ -34,6 +34,8 @@ bool queue_reload(struct session *s, uint64_t seq);
 /* Reads the next chunk of the disk-only part into the window, which is empty. q->sent moves over the numbers
  * that have no message, so that they take no slots. Returns false if the chunk waits for a repair. */
 bool queue_refill(struct session *s);
+/* Moves q->sent over a slot that has no message to send. */
+void queue_skip(struct session *s);
 /* Writes the messages [q->sealed, q->next) that are not yet acknowledged, drops chunks that are no longer
  * needed, and writes the state. */
 void queue_seal(struct session *s, struct store_batch *b, struct sealed *out);

@@ -85,7 +85,7 @@ static void window_read(struct session *s, struct expiry_span *span)
         slot_expire(s, span, seq);
     queue_unload(s, seq, seq + 1);
     while (q->sent == sendq_low(q) && q->sent < q->win.end && ring_at(&q->win, q->sent)->state == SLOT_DONE)
-        sendq_done(q, q->sent++);
+        queue_skip(s);
 }
 
 /* Messages with QoS 0 stay in the tail, because they start no commit. */

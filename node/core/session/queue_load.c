@@ -240,11 +240,25 @@ bool queue_fetch(struct session *s, uint64_t seq)
     return true;
 }
 
+/* Only a seal deletes finished chunks, and no acknowledgement asks for one if the queue has skipped them. */
+static void finished_chunks_note(struct session *s)
+{
+    if (s->q->chunks_n && s->q->chunks[0].last < sendq_low(s->q) && !s->state_dirty)
+        persist_touch(s);
+}
+
+void queue_skip(struct session *s)
+{
+    sendq_done(s->q, s->q->sent++);
+    finished_chunks_note(s);
+}
+
 bool queue_refill(struct session *s)
 {
     const enum chunk_result result = chunk_load(s, GAP_IS_SKIPPED);
     if (result == CHUNK_NONE)
         window_move(s->q, s->q->tail.first);
+    finished_chunks_note(s);
     return result != CHUNK_STOPPED;
 }
 
