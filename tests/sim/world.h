@@ -30,13 +30,13 @@ struct pipe_end {
     struct conn core; /* the broker's side */
     struct world *world;
     uint32_t node;
-    bool is_open;      /* the broker's side lives */
-    bool is_gone;      /* the client has dropped it */
-    bool broker_ended; /* the client may see the end once it has read `down` */
-    struct wbuf up;    /* on the way to the broker */
-    struct wbuf held;  /* arrived, but not a whole packet yet */
-    struct wbuf down;  /* on the way to the client */
-    uint64_t stalled_until_ms;
+    bool is_open;                                /* the broker's side lives */
+    bool is_gone;                                /* the client has dropped it */
+    bool broker_ended;                           /* the client may see the end once it has read `down` */
+    struct wbuf up;                              /* on the way to the broker */
+    struct wbuf held;                            /* arrived, but not a whole packet yet */
+    struct wbuf down;                            /* on the way to the client */
+    uint64_t stalled_since_ms, stalled_until_ms; /* the client's last pauses in reading one output */
 };
 
 /* The settings of a cluster that decide how its mechanisms meet. */

@@ -65,6 +65,14 @@ static void pipe_feed(struct world *w, struct pipe_end *p)
         wbuf_drop(&p->held, conn_feed(&p->core, p->held.p, p->held.n));
 }
 
+static void pipe_stall(struct world *w, struct pipe_end *p)
+{
+    if (!p->core.write_blocked || w->now_ms > p->stalled_until_ms + w->timers.stall_ms)
+        p->stalled_since_ms = w->now_ms;
+    p->stalled_until_ms = w->now_ms + w->timers.stall_ms;
+    world_trace(w, "a client of node %u STOPS READING, since %u", p->node, (unsigned)p->stalled_since_ms);
+}
+
 /* Writes what the pipe takes; a slow one takes some and blocks. */
 static void pipe_flush(struct world *w, struct pipe_end *p)
 {
@@ -80,9 +88,10 @@ static void pipe_flush(struct world *w, struct pipe_end *p)
         wbuf_add(&p->down, iov[0].iov_base, take);
         outbuf_consume(&p->core.out, pool, take);
         if (slow) {
+            if (w->timers.stall_ms && p->core.out.seg_bytes >= OUTBUF_REF_MIN &&
+                p->core.state != CONN_CLOSING)
+                pipe_stall(w, p);
             p->core.write_blocked = !outbuf_is_empty(&p->core.out);
-            if (w->timers.stall_ms && p->core.out.seg_bytes >= OUTBUF_REF_MIN)
-                p->stalled_until_ms = w->now_ms + w->timers.stall_ms;
             return;
         }
     }

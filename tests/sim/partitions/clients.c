@@ -396,6 +396,20 @@ static void hang_up(struct client *c)
         session_forget(c);
 }
 
+/* The broker disconnects a worker that acknowledges nothing for twice the ack_timeout: because it hangs,
+ * because of a fault, or because it does not read. */
+static bool is_stuck_worker(const struct client *c)
+{
+    const struct pipe_end *p = c->pipe;
+    const struct backlog_settings *set = &run.world->nodes[p->node].settings.backlogs;
+    const uint64_t now_ms = run.world->now_ms;
+    if (!client_is_worker(c->number) || !set->groups_n)
+        return false;
+    return now_ms < c->hangs_until_ms + 1000 || now_ms < run.troubled_ms + 1000 ||
+           (now_ms < p->stalled_until_ms + 1000 &&
+            p->stalled_until_ms - p->stalled_since_ms >= 2 * set->groups->ack_timeout_ms);
+}
+
 static void on_closed(struct client *c)
 {
     const struct world *w = run.world;
@@ -405,11 +419,7 @@ static void on_closed(struct client *c)
         (c->is_local && !is_clean(c) && run.stage != STAGE_LOCAL) || judge_has_forked(c->number);
     if (c->is_leaving && !is_excused && has_will(c))
         judge_will_fate(c->will, WILL_FORBIDDEN);
-    /* With an ack_timeout, the broker disconnects a worker whose acknowledgements have stopped for seconds.
-     */
-    is_excused |= client_is_worker(c->number) && w->nodes[node].settings.backlogs.groups_n &&
-                  (w->now_ms < c->hangs_until_ms + 1000 || w->now_ms < run.troubled_ms + 1000);
-    if (c->is_online && !c->is_leaving && !is_excused)
+    if (c->is_online && !c->is_leaving && !is_excused && !is_stuck_worker(c))
         finding("the connection of client %u was closed", c->number);
     hang_up(c);
 }
