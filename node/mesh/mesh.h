@@ -262,6 +262,7 @@ void mesh_retained_compare(struct mesh *m, void *unused);
     X(TAKEOVERS, "cluster.sessions.taken_over")                 \
     X(HANDOVERS, "cluster.sessions.handed_over")                \
     X(MERGES, "cluster.sessions.merged")                        \
+    X(WILLS_NOT_COPIED, "cluster.wills.not_copied")             \
     X(FRAMES_BAD, "cluster.frames.refused")                     \
     X(PEERS_FOREIGN, "cluster.peers.refused")                   \
     X(PARTITIONS, "cluster.partitions")                         \

@@ -151,6 +151,7 @@ static bool has_room(struct mesh *m, uint32_t n)
     if (w->bytes + n <= BYTES_MAX &&
         node_memory(m->node)->level < (n > LARGE_WILL_BYTES ? MEMORY_FULL : MEMORY_EXHAUSTED))
         return true;
+    MESH_COUNT(m, WILLS_NOT_COPIED);
     if (!w->is_full)
         LOG(m->conf.log, LOG_WARNING, "cluster wills of other nodes take %u MB: more are not kept",
             (unsigned)(w->bytes >> 20));

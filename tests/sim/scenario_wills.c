@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node/core/memory/state.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/world_i.h"
 
@@ -39,6 +40,28 @@ static void its_node_dies(struct stage *s)
     world_up(s->world, HOME, WORLD_SAME_ADDRESS);
     stage_run(s, BACK_MS);
     expect_wills(s, &sc, 1, "the node is back");
+}
+
+static void its_keeper_has_no_memory(struct stage *s)
+{
+    const struct world_node *nodes = s->world->nodes;
+    struct scene sc = scene_new(s);
+    actor_drop(sc.lamp);
+    stage_run(s, 1000);
+    node_memory(nodes[0].node)->level = node_memory(nodes[2].node)->level = MEMORY_EXHAUSTED;
+    actor_connect(sc.lamp, HOME, true);
+    stage_run(s, 1000);
+    node_memory(nodes[0].node)->level = node_memory(nodes[2].node)->level = MEMORY_AMPLE;
+    const uint64_t counted =
+        mesh_counter(nodes[0].mesh, MC_WILLS_NOT_COPIED) + mesh_counter(nodes[2].mesh, MC_WILLS_NOT_COPIED);
+    if (counted != 1)
+        stage_fail(s, "%u wills count as not copied", (unsigned)counted);
+    world_down(s->world, HOME);
+    stage_run(s, DEAD_MS);
+    expect_wills(s, &sc, 1, "the node is dead");
+    world_up(s->world, HOME, WORLD_SAME_ADDRESS);
+    stage_run(s, BACK_MS);
+    expect_wills(s, &sc, 2, "the node is back");
 }
 
 static void its_node_starts_again(struct stage *s)
@@ -209,6 +232,7 @@ static const struct scenario scenarios[] = {
     {"its_node_dies_behind_the_connack", its_node_dies_behind_the_connack, 3},
     {"it_comes_back_elsewhere", it_comes_back_elsewhere, 3},
     {"its_node_is_cut_off", its_node_is_cut_off, 3},
+    {"its_keeper_has_no_memory", its_keeper_has_no_memory, 3},
     {"its_keeper_is_back", its_keeper_is_back, 3},
     {"it_comes_before_what_follows", it_comes_before_what_follows, 3},
 };

@@ -220,6 +220,8 @@ const struct family families[] = {
     {"cluster.claims.timeouts", "covey_cluster_claims_timeouts_total", NULL, 0,
      "Of these, those asked in vain."},
     {"cluster.sessions.*", "covey_cluster_sessions_total", "event", 0, "Sessions that moved between nodes."},
+    {"cluster.wills.not_copied", "covey_cluster_wills_not_copied_total", NULL, 0,
+     "Wills of other nodes' clients for whose copy this node had no memory."},
     {"cluster.retained.*", "covey_cluster_retained_total", "event", 0,
      "Retained messages told between nodes."},
     {"cluster.digests.failed", "covey_cluster_digests_failed_total", NULL, 0,
