@@ -1,31 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/partition/stream/blob_sender.h"
 
+#include "node/core/partition/stream/blob_size.h"
 #include "node/core/partition/message.h"
 #include "node/core/session/blob_format.h"
 #include "node/core/shard_i.h"
 
-enum { SHARES_MIN = 4 };
-
-/* Parts cost round trips. They are worth that if the copies for all partitions together exceed the window. */
-bool blob_needs_parts(const struct shard *sh, uint32_t payload_n, uint32_t partitions)
-{
-    const uint32_t window = sh->node->conf.partitions.blob_window_bytes;
-    return payload_n > window / SHARES_MIN && window && (uint64_t)payload_n * partitions > window &&
-           !peers_has_old(&sh->node->peers);
-}
-
-bool blob_sender_is_wanted(const struct send_queue *q, const struct entry *e)
-{
-    const struct shard *sh = q->source->shard;
-    return blob_needs_parts(sh, e->m->msg->payload_n, e->m->partitions) && e->m->msg->qos && !e->goes_whole &&
-           q->destination < DESTINATION_NODE &&
-           sh->partitions->links[q->end.peer].features & RPC_FEATURE_BLOB_PARTS;
-}
-
 struct bytes blob_part_at(const struct source *s, struct bytes payload, uint32_t offset)
 {
-    const uint32_t shares = s->blobs > SHARES_MIN ? s->blobs : SHARES_MIN;
+    const uint32_t shares = s->blobs > BLOB_SHARES_MIN ? s->blobs : BLOB_SHARES_MIN;
     const uint32_t pieces = s->shard->node->conf.partitions.blob_window_bytes / shares / BLOB_PIECE_BYTES;
     const uint32_t most = (pieces && offset ? pieces : 1) * BLOB_PIECE_BYTES, left = payload.n - offset;
     return bytes_of(payload.p + offset, left < most ? left : most);
@@ -116,8 +99,7 @@ void blob_sender_spill(struct send_queue *q)
         return;
     list_each (at, &q->unsent) {
         const struct entry *e = entry_of(at);
-        if (e->is_unsettled && !e->record &&
-            blob_needs_parts(q->source->shard, e->m->msg->payload_n, e->m->partitions))
+        if (e->is_unsettled && !e->record && e->m->is_large && !peers_has_old(&q->source->shard->node->peers))
             large_message_spill(q->source, e->m);
     }
 }

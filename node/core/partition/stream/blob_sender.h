@@ -7,14 +7,20 @@
  * at once. When the stream ends, the next one begins a new blob. */
 
 #include "node/core/partition/stream/entry.h"
+#include "node/core/shard_i.h"
 
-/* Whether a payload for so many partitions is stored in parts. */
-bool blob_needs_parts(const struct shard *sh, uint32_t payload_n, uint32_t partitions);
 /* The next part of a payload. The blobs of a source share blob_window_bytes. The first part is small, because
  * more blobs may begin in the same turn. */
 struct bytes blob_part_at(const struct source *s, struct bytes payload, uint32_t offset);
 
-bool blob_sender_is_wanted(const struct send_queue *q, const struct entry *e);
+static inline bool blob_sender_is_wanted(const struct send_queue *q, const struct entry *e)
+{
+    const struct shard *sh = q->source->shard;
+    return e->m->is_large && !peers_has_old(&sh->node->peers) && e->m->msg->qos && !e->goes_whole &&
+           q->destination < DESTINATION_NODE &&
+           sh->partitions->links[q->end.peer].features & RPC_FEATURE_BLOB_PARTS;
+}
+
 /* Begins or continues the blob of the first unsent entry. True: the message can be sent. */
 bool blob_sender_step(struct send_queue *q, struct entry *e);
 void blob_sender_on_ack(struct send_queue *q, const struct message_blob_ack *m);

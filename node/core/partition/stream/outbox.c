@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/partition/stream/blob_size.h"
 #include "node/core/session/blob_format.h"
 #include "node/core/session/persist.h"
 #include "node/core/shard_i.h"
@@ -272,7 +273,7 @@ static struct stream_message *record_read(const struct source *s, struct bytes v
     m->delayed_id = cursor_left(&c) >= 8 ? be64_get(c.p) : 0;
     m->is_repeat = cursor_left(&c) % 8 != 1;
     m->is_loaded = true;
-    m->partitions = (uint8_t)__builtin_popcountll(to->partitions);
+    m->is_large = blob_is_large(s->shard, m->msg->payload_n, to->partitions);
     return m;
 }
 

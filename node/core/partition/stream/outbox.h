@@ -60,10 +60,10 @@ bool pick_take(struct cursor *c, struct pick *out);
 /* A numbered message, which all send queues of its source share. */
 struct stream_message {
     uint32_t refs;
-    bool is_repeat;     /* an earlier leader, or start, may have sent it without a high-water mark */
-    bool is_loaded;     /* from the outbox */
-    bool is_patient;    /* a delayed message: its source is not told of a failure, however long it waits */
-    uint8_t partitions; /* how many of its destinations are partitions */
+    bool is_repeat;  /* an earlier leader, or start, may have sent it without a high-water mark */
+    bool is_loaded;  /* from the outbox */
+    bool is_patient; /* a delayed message: its source is not told of a failure, however long it waits */
+    bool is_large;   /* see blob_is_large() */
     uint64_t number;
     uint64_t delayed_id;   /* see receipts.h; 0: none */
     uint64_t payload_hash; /* see blob_hash(); 0: no blob has needed it yet */

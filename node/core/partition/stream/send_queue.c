@@ -317,9 +317,12 @@ void send_queue_push(struct send_queue *q, struct stream_message *m, struct outb
 
 bool send_queue_has_older(const struct send_queue *q, uint64_t time_ms)
 {
-    list_each (at, &q->sent)
+    list_each (at, &q->sent) {
         if (entry_of(at)->since_ms <= time_ms)
             return true;
+        if (entry_of(at)->m->number > q->overtaker) /* the entry has passed none, so the rest are newer */
+            return false;
+    }
     return !list_is_empty(&q->unsent) && first_of(&q->unsent)->since_ms <= time_ms;
 }
 

@@ -2,6 +2,7 @@
 #include "node/core/partition/stream/sender.h"
 
 #include "node/core/deliver.h"
+#include "node/core/partition/stream/blob_size.h"
 #include "node/core/partition/stream/evict.h"
 #include "node/core/partition/stream/send_queue.h"
 #include "node/core/partition/tunnel/state.h"
@@ -53,7 +54,7 @@ void source_publish(struct source *s, struct publication *p, const struct destin
     m->is_repeat = p->conn && conn_is_replaying(p->conn);
     m->is_patient = p->look & DELIVER_PACED;
     m->delayed_id = p->delayed_id;
-    m->partitions = (uint8_t)__builtin_popcountll(to->partitions);
+    m->is_large = blob_is_large(s->shard, m->msg->payload_n, to->partitions);
     if (by_outbox)
         long_queues_publish(s, p, m, &left);
     const bool has_more = left.partitions || left.peers || left.is_here;

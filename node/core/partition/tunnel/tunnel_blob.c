@@ -7,6 +7,7 @@
 #include "node/core/conn_i.h"
 #include "node/core/mount.h"
 #include "node/core/partition/stream/blob_sender.h"
+#include "node/core/partition/stream/blob_size.h"
 #include "node/core/partition/tunnel/state.h"
 #include "node/core/session/blobs.h"
 #include "node/core/session/pending.h"
@@ -37,8 +38,9 @@ static bool large_publish_read(struct tunnel *t, const struct message_judged *m,
     const struct conn *c = &t->conn;
     uint8_t *packet = (uint8_t *)(uintptr_t)m->packet.packet.p; /* the shard owns the frame */
     const uint32_t n = m->packet.packet.n;
-    if (!blob_needs_parts(c->shard, n, 1) || packet[0] >> 4 != PACKET_PUBLISH || !m->verdict.p ||
-        c->state != CONN_OPEN || !partition_takes_parts(t->partition))
+    if (!blob_is_large(c->shard, n, 1) || peers_has_old(&c->shard->node->peers) ||
+        packet[0] >> 4 != PACKET_PUBLISH || !m->verdict.p || c->state != CONN_OPEN ||
+        !partition_takes_parts(t->partition))
         return false;
     const enum publish_verdict said = verdict_read(m->verdict, &(struct gate_ruling){0});
     const bool is_changed = said == VERDICT_CHANGED;
