@@ -260,6 +260,14 @@ static void a_new_worker_takes_the_waiting_jobs_of_its_keys(void **state)
     }
 }
 
+static void crash(void)
+{
+    struct store *committed = store_mem_clone(run.b->store);
+    clients_lose();
+    broker_power_cycle(run.b, committed);
+    publishers_open();
+}
+
 /* The power fails while QoS 2 jobs are on their way from the backlog to the worker's session. */
 static void jobs_on_their_way_keep_their_place_over_a_crash(void **state)
 {
@@ -276,12 +284,31 @@ static void jobs_on_their_way_keep_their_place_over_a_crash(void **state)
             broker_commit(run.b);
             worker_work(&run.workers[0]);
         }
-        struct store *committed = store_mem_clone(run.b->store);
-        clients_lose();
-        broker_power_cycle(run.b, committed);
-        publishers_open();
+        crash();
         run_end();
     }
+}
+
+/* After a restart or a failover, the backlog has no lease for a job that has moved to its worker. */
+static void a_moved_job_leaves_no_chunk_after_a_crash(void **state)
+{
+    (void)state;
+    run_begin(1, SHARE_HASH_TOPIC, 2, 1);
+    worker_join(0);
+    settle();
+    job_publish();
+    settle();
+    assert_int_equal(store_count(run.b->store, STORE_QUEUE), 2);
+    crash();
+    worker_join(0);
+    for (int seconds = 0; seconds < 60; seconds++) {
+        worker_work(&run.workers[0]);
+        settle();
+        turn(1000);
+    }
+    assert_int_equal(run.done_n, 1);
+    assert_int_equal(store_count(run.b->store, STORE_QUEUE), 0);
+    run_end();
 }
 
 int main(void)
@@ -291,6 +318,7 @@ int main(void)
         cmocka_unit_test(keys_keep_their_order_while_the_strategy_changes),
         cmocka_unit_test(a_new_worker_takes_the_waiting_jobs_of_its_keys),
         cmocka_unit_test(jobs_on_their_way_keep_their_place_over_a_crash),
+        cmocka_unit_test(a_moved_job_leaves_no_chunk_after_a_crash),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The budget of tunnels. The node is the edge of its own partition, and the budget is two images. */
-#include "tests/unit/core/partition_peer.h"
+#include <errno.h>
+#include <stdio.h>
 
+#include "node/admin/env.h"
+#include "node/admin/module.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/partition/tunnel/payload_budget.h"
 #include "node/core/partition/tunnel/transfer.h"
 #include "tests/sim/memory_spool.h"
+#include "tests/unit/core/partition_peer.h"
 
 enum { DEVICES = 5, IMAGE_BYTES = 10000, SMALL_BYTES = 3000, ALL = '*' };
 
@@ -30,7 +35,7 @@ static int devices_setup(void **state)
     char id[] = "d0";
     setup(state);
     t.b->node->conf.partitions.payloads = (struct payload_conf){IMAGE_BYTES, 1000, 2000, 2 * IMAGE_BYTES};
-    spool = (struct spool_ops){.submit = memory_spool_submit, .error = 1};
+    spool = (struct spool_ops){.submit = memory_spool_submit, .error = ENOSPC};
     t.b->node->conf.partitions.spool = &spool;
     published = 0;
     peer_lead();
@@ -133,6 +138,29 @@ static const char *device_read(struct client *c)
     return numbers;
 }
 
+extern const struct admin_module queues_module;
+
+/* A stub: the module has no threads to ask about long queues. */
+uint32_t io_workers(const struct io *io)
+{
+    (void)io;
+    return 0;
+}
+
+/* The names of the alarms that hold now. The module takes the spool's error, which repairs the spool. */
+static const char *alarm_names(void)
+{
+    static char names[256];
+    struct admin_env *env = mem_zalloc(sizeof *env);
+    env->conf.node = t.b->node;
+    queues_module.tick(env, own_time_clock(t.b->sh));
+    names[0] = 0;
+    for (uint32_t i = 0; i < env->alarms.active_n; i++)
+        snprintf(names + strlen(names), sizeof names - strlen(names), "%.40s;", env->alarms.active[i].name);
+    free(env);
+    return names;
+}
+
 static void devices_share_one_copy(void **state)
 {
     (void)state;
@@ -179,6 +207,23 @@ static void devices_that_read_nothing_stay_connected_and_hold_up_nobody(void **s
     assert_int_equal(payload_budget_figures(t.b->node).used_bytes, 0);
     assert_string_equal(device_read(&devices[0]), "1");
     assert_int_equal(devices[1].conn.state, CONN_EDGE);
+}
+
+static void a_failed_spool_raises_alarms_and_loses_nothing(void **state)
+{
+    (void)state;
+    images_publish("abcde");
+    settle_for(PAYLOAD_OVERDUE_MS / 2);
+    assert_string_equal(alarm_names(), "spool_failed;");
+    spool.error = ENOSPC;
+    settle_for(PAYLOAD_OVERDUE_MS / 2);
+    assert_string_equal(alarm_names(), "deliveries_waiting;spool_failed;");
+    spool.error = ENOSPC;
+    for (int i = 0; i < DEVICES; i++)
+        assert_string_equal(device_read(&devices[i]), ((char[]){(char)('1' + i), 0}));
+    spool_repair();
+    settle_for(PAYLOAD_OVERDUE_MS / 2);
+    assert_string_equal(alarm_names(), "");
 }
 
 static void stalled_devices_get_half_of_the_budget_at_most(void **state)
@@ -240,6 +285,7 @@ int main(void)
         DEVICES_TEST(images_beyond_the_budget_wait_on_disk_for_their_turns),
         DEVICES_TEST(devices_that_wait_for_one_image_take_one_turn),
         DEVICES_TEST(devices_that_read_nothing_stay_connected_and_hold_up_nobody),
+        DEVICES_TEST(a_failed_spool_raises_alarms_and_loses_nothing),
         DEVICES_TEST(stalled_devices_get_half_of_the_budget_at_most),
         DEVICES_TEST(an_image_in_flight_leaves_the_queue_and_is_sent_again),
         DEVICES_TEST(small_messages_beyond_the_budget_wait_for_their_own_device),
