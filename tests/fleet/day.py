@@ -98,8 +98,9 @@ class Day:
         self.say(f"firmware for {gateways} gateways")
         for node in self.site.nodes:
             firmware.cap_memory(node)
+        firmware.cap_socket_buffers()
         self.fleet.rate = RATE
-        self.note(await firmware.roll_out(gateways, self.site.tls, self.ledger))
+        self.note(await firmware.roll_out(gateways, self.site.tls, self.ledger, self.say))
         await self.check()
 
     async def spread(self) -> None:

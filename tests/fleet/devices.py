@@ -30,6 +30,15 @@ class BufferedWire(Wire):
     """Sends the packets of one turn of the event loop in one TLS record."""
     unsent = b""
 
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        super().connection_made(transport)
+        self.buffer = bytearray()       # a large packet grows in place
+
+    def data_received(self, data: bytes) -> None:
+        """A part of a packet is a sign of life too, or a long download would begin again and again."""
+        self.heard_at = asyncio.get_running_loop().time()
+        super().data_received(data)
+
     def send(self, data: bytes) -> None:
         if not self.unsent:
             asyncio.get_running_loop().call_soon(self._flush)

@@ -4,6 +4,7 @@ import asyncio
 import random
 import resource
 import ssl
+from collections.abc import Callable
 
 import wire
 from client import Outgoing, Plan, Wire
@@ -14,7 +15,7 @@ from transcript import Answered, Event, GivenUp
 from world import Node
 
 IMAGE = random.Random("firmware").randbytes(900_000)
-SPARE_BYTES = 512 * 10**6
+SPARE_BYTES, SOCKET_BYTES = 512 * 10**6, 128 << 10
 PAUSE_SECONDS, LOGINS_AT_ONCE = 0.5, 100
 
 
@@ -24,6 +25,14 @@ def cap_memory(node: Node) -> None:
     with open(f"/proc/{node.process.pid}/status", encoding="utf-8") as file:
         used = next(1024 * int(line.split()[1]) for line in file if line.startswith("VmData:"))
     resource.prlimit(node.process.pid, resource.RLIMIT_DATA, (used + SPARE_BYTES,) * 2)
+
+
+def cap_socket_buffers() -> None:
+    """For the namespace of HAProxy and the clients. Whole images in their sockets would use up the kernel's memory for TCP,
+    which the links between the nodes need too."""
+    for name in ("tcp_rmem", "tcp_wmem"):
+        with open(f"/proc/sys/net/ipv4/{name}", "w", encoding="ascii") as file:
+            file.write(f"4096 {SOCKET_BYTES} {SOCKET_BYTES}")
 
 
 class Gateway(Subscriber):
@@ -74,7 +83,7 @@ async def lacking(gateways: list[Gateway]) -> list[str]:
     return [f"{len(left)} gateways lack the image: {' '.join(left[:8])}"] if left else []
 
 
-async def roll_out(count: int, tls: ssl.SSLContext, ledger: Ledger) -> list[str]:
+async def roll_out(count: int, tls: ssl.SSLContext, ledger: Ledger, say: Callable[[str], None]) -> list[str]:
     """Returns the findings. The hanging and the offline gateways reboot only when all others have the image."""
     gateways = [Gateway(number, tls, ledger) for number in range(count)]
     publisher = Publisher(Plan(FIRMWARE, (ANY_NODE,), wire.V5, clean=True), BACK_END, tls, ledger)
@@ -86,9 +95,11 @@ async def roll_out(count: int, tls: ssl.SSLContext, ledger: Ledger) -> list[str]
         gateway.switch_off()
     reading = [gateway for gateway in gateways if gateway.task]
     slow = [asyncio.create_task(gateway.read_slowly()) for gateway in reading[count // 10:]]
+    say("the gateways have subscribed, and the image is published")
     publisher.publish(FIRMWARE, 0, 1)
     await require(lambda: ["the image is not acknowledged"] * (publisher.reason is None))
     findings = [f"the image is answered with {publisher.reason:#x}"] if publisher.reason else await lacking(reading)
+    say(f"{sum(gateway.has_image for gateway in gateways)} gateways have the image, and the hanging and offline ones reboot")
     await switch_on([*hanging, *offline])
     findings = findings or await lacking(gateways)
     for task in slow:
