@@ -86,6 +86,7 @@ MORE_SCRIPTS = {
     "fuzzing": ("fuzz", [], "every fuzz target under libFuzzer, for half a minute"),
     "chaos-series": ("release", ["--long"], "chaos runs with all faults, with five nodes, and with faults of a minute"),
     "fleet-series": ("release", ["--seed", "2", "--runs", "4", "--rounds", "3", "-j", "2"], "longer days of a fleet, with more seeds"),
+    "firmware": ("release", ["-k", "firmware", "--gateways", "1800"], "the firmware step of a fleet at its full size"),
     "models": ("release", ["--long"], "the models with all their variants"),
 }
 SUITES = {"quick": "all unit tests but the slowest, tidy and a smoke test: one build, no root",
@@ -96,15 +97,15 @@ SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke"
                "programs": "e2e/build-programs", "operator-races": "operator/run", "operator-series": "operator/run",
                "image": "deploy/run", "models": "model/run", "edge": "conformance/run", "edges": "conformance/run",
                "all-mutants": "sim/mutants/run", "pictures": "browser/run", "all-lint": "lint/run",
-               "fuzzing": "fuzz/run", "chaos-series": "chaos/run", "fleet-series": "fleet/run",
+               "fuzzing": "fuzz/run", "chaos-series": "chaos/run", "fleet-series": "fleet/run", "firmware": "fleet/run",
                "compat-0.4.0": "compat/run", "compat-0.3.0": "compat/run"}
 # Stages, each of rows, each of parts. "c" stands for all kinds of C tests.
 WHOLE = [[("tidy", "lint", "model", "programs"), ("c", "tsan", "seeds", "mutants")],
          [("e2e",), ("deploy", "browser", "compat")],
          [("operator",), ("conformance", "races", "edge", "chaos"), ("fleet",)]]
-LONG_RUN = [[("build", "programs", "image", "series"), ("models", "all-mutants", "fuzzing", "all-lint")],
+LONG_RUN = [[("build", "programs", "image", "series", "blob-seeds"), ("models", "all-mutants", "fuzzing", "all-lint")],
             [("costly", "kills", "sizes", "hostile", "workers", "cluster-races", "edges", "features", "moving", "chaos-series",
-              "fleet-series", "operator-series", "operator-races", "pictures", "compat-0.4.0", "compat-0.3.0")]]
+              "fleet-series", "firmware", "operator-series", "operator-races", "pictures", "compat-0.4.0", "compat-0.3.0")]]
 # C tests that have threads run under ThreadSanitizer as well.
 TSAN_KINDS = ("unit", "io")
 # ctest has the tests long/... only in this configuration.
@@ -322,6 +323,8 @@ class Runner:
                 self.part(kind)
         elif name == "series":
             self.ctest("series", "asan", "^long/", LONG)
+        elif name == "blob-seeds":
+            self.ctest(name, "sim", "^blob-seeds/", LONG)
         elif name == "tsan":
             self.ctest("tsan", "tsan", "^(" + "|".join(TSAN_KINDS) + ")/")
         elif name == "seeds":
@@ -421,7 +424,8 @@ def last_line_counts(log):
 
 def arguments():
     texts = {**KINDS, **{n: s[2] for n, s in {**SCRIPTS, **MORE_SCRIPTS}.items()}, "build": "only build",
-             "series": "the C tests that have a series, with all its seeds"}
+             "series": "the C tests that have a series, with all its seeds",
+             "blob-seeds": "the simulator with large payloads, optimised: 10,000 short seeds and 500 of the full length"}
     parser = argparse.ArgumentParser(
         prog="tests/run", formatter_class=argparse.RawDescriptionHelpFormatter,
         description="Installs what is missing, builds, and runs the tests. Without PART: every test, as CI does; needs root.\n\n" +

@@ -16,3 +16,14 @@ covey_series(mixed_partitions 40 sim_partitions ${mixed} --seeds)
 covey_series(mixed_imports 20 sim_partitions ${mixed} --imports --seeds)
 covey_long_series(mixed_mirrors 20 sim_partitions ${mixed} --mirrors --seeds)
 covey_long_series(twenty_partitions 8 sim_partitions ${mixed} --nodes 20 --partitions 16 --seeds)
+
+# These seeds have had a late change of a backlog's leader, or a worker that stops reading.
+set(short_blobs --blobs --nodes 3 --seconds 2)
+foreach(seed 434 1094 2283)
+  add_test(NAME sim/blobs_${seed} COMMAND sim_partitions ${short_blobs} --from ${seed})
+  set_tests_properties(sim/blobs_${seed} PROPERTIES LABELS sim TIMEOUT 600)
+endforeach()
+# For `tests/run blob-seeds`. With sanitizers so many seeds would take hours.
+add_test(NAME blob-seeds/short CONFIGURATIONS long COMMAND sim_partitions ${short_blobs} --seeds 10000)
+add_test(NAME blob-seeds/full CONFIGURATIONS long COMMAND sim_partitions --blobs --seeds 500)
+set_tests_properties(blob-seeds/short blob-seeds/full PROPERTIES LABELS long TIMEOUT 7200)
