@@ -124,7 +124,6 @@ enum err admin_new(struct admin **out, const struct admin_conf *conf)
     }
     struct admin *a = mem_zalloc(sizeof *a);
     a->stop_fd = a->reload_fd = -1;
-    uint64_t now_ms = wall_ms();
     a->env.conf = *conf;
     a->env.figures = (struct figures){.io = conf->io,
                                       .writer = conf->writer,
@@ -132,7 +131,7 @@ enum err admin_new(struct admin **out, const struct admin_conf *conf)
                                       .cluster = conf->cluster,
                                       .replication = conf->replication,
                                       .data_dir = conf->data_dir};
-    a->env.started_ms = mono_ms() - (now_ms > conf->boot_wall_ms ? now_ms - conf->boot_wall_ms : 0);
+    a->env.started_ms = conf->started_ms;
     enum err e = admin_open(a);
     if (e != OK) {
         LOG(conf->log, LOG_ERROR, "admin not started error=\"%s\"", err_name(e));

@@ -143,8 +143,8 @@ struct admin_conf {
     void *reload_ctx;
     bool (*key_is_secret)(const char *path);      /* of a key in a section, see secrets/setting_section.h */
     bool (*key_controls_access)(const char *key); /* takes the key of a cluster setting */
-    bool is_conf_stale; /* the parts have restarted, with the configuration of the last reload */
-    uint64_t boot_wall_ms;
+    bool is_conf_stale;        /* the parts have restarted, with the configuration of the last reload */
+    uint64_t started_ms;       /* monotonic */
     uint32_t sys_interval_ms;  /* of $SYS; 0: not published */
     uint32_t sys_heartbeat_ms; /* of its uptime and datetime; 0: not published */
     struct password_cost password_cost;

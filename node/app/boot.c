@@ -38,9 +38,9 @@ enum err boot_load(struct boot *boot, struct store *store, struct log_sink *log)
     if (store_get(r, STORE_META, bytes_str("boot_epoch"), &v) == OK && v.n == 8 &&
         be64_get(v.p) > boot->epoch)
         boot->epoch = be64_get(v.p);
-    struct own_time_machine m = {wall_ms(), mono_ms(), machine_start(start, sizeof start)};
-    boot->own_ms = own_time_begin(r, &b, &m, &boot->ahead_ms); /* opening the store took its time */
-    own_ms_begin(boot->own_ms);
+    struct own_time_machine m = {clock_ms(CLOCK_REALTIME), mono_ms(), machine_start(start, sizeof start)};
+    boot->time = own_time_begin(r, &b, &m); /* opening the store took its time */
+    own_ms_begin(boot->time.own_ms);
     be64_put(epoch, ++boot->epoch);
     store_batch_put(&b, STORE_META, bytes_str("boot_epoch"), bytes_of(epoch, sizeof epoch));
     if (store_get(r, STORE_META, bytes_str("workers"), &v) == OK && v.n == 4)

@@ -4,6 +4,7 @@
 
 /* A node's identity and the record of its starts, as the store keeps them. */
 
+#include "node/core/clock/state.h"
 #include "proto/base/log.h"
 #include "proto/rpc/node_id.h"
 #include "storage/store.h"
@@ -11,9 +12,8 @@
 struct boot {
     struct node_id id;
     uint8_t home_key[16];
-    uint64_t epoch;          /* grows at each start */
-    uint64_t own_ms;         /* when the node started, by its own time */
-    int64_t ahead_ms;        /* see own_time.h */
+    uint64_t epoch; /* grows at each start */
+    struct own_time_start time;
     uint32_t workers_before; /* 0: this is the first start */
     bool had_even_homes;     /* false: release 0.3.0 or an earlier one has used the store last, or none */
 };

@@ -167,7 +167,7 @@ static enum err core_start(struct parts *p)
         .name = p->conf->node.name,
         .version = COVEY_VERSION,
         .shards = (uint32_t)p->conf->node.workers,
-        .boot_wall_ms = p->boot.own_ms,
+        .boot_wall_ms = p->boot.time.own_ms,
         .shards_before = p->boot.workers_before,
         .id = p->boot.id,
         .epoch = p->boot.epoch,
@@ -199,7 +199,7 @@ static enum err core_start(struct parts *p)
         e = node_new(&p->node, &nc);
     acl_unref(acl); /* the shards have their own */
     if (e == OK) {
-        own_time_begun(p->node, p->boot.ahead_ms);
+        own_time_begun(p->node, &p->boot.time);
         e = node_load(p->node);
     }
     if (e == OK)
@@ -430,7 +430,7 @@ static int starts_run(const struct config *conf, const char *const *env, struct 
         p = (struct parts){.conf = conf,
                            .env = env,
                            .log = log,
-                           .boot_wall_ms = wall_ms(),
+                           .started_ms = mono_ms(),
                            .restart = p.next_restart,
                            .healing = p.healing};
         p.may_heal = conf->cluster.enable && p.healing == HEALING_UNTRIED;

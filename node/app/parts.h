@@ -45,7 +45,7 @@ struct parts {
     struct bridge_manager *bridges;
     struct admin *admin;
     struct notify *notify; /* NULL: no service manager listens */
-    uint64_t boot_wall_ms;
+    uint64_t started_ms;   /* monotonic */
     struct boot boot;
     bool awaits_contact, may_lack_switches; /* see admin_conf */
     struct cluster_id cluster_id;

@@ -200,7 +200,7 @@ enum err parts_admin_start(struct parts *p)
         .bridges = p->bridges,
         .supervisor = p->supervisor,
         .registry = p->registry,
-        .boot_wall_ms = p->boot_wall_ms,
+        .started_ms = p->started_ms,
         .token_idle_ms = p->conf->token_expired_time_ms,
         .default_username = p->conf->default_username,
         .default_password = p->conf->default_password,

@@ -63,7 +63,7 @@ static void imported_bans_note(struct import_cost *i, struct bytes entry)
     struct rpc_bans m;
     const uint32_t n = rpc_bans_read(&m, entry, arena) ? m.n : 0;
     for (uint32_t at = 0; at < n; at++)
-        if (ban_is_on(&m.items[at], own_now_ms()))
+        if (ban_is_on(&m.items[at], wall_ms()))
             json_push(json_object_get(i->change, "bans"),
                       json_pack("{ss? so}", "as", ban_as_name(m.items[at].as), "who",
                                 json_of_bytes(m.items[at].who)));

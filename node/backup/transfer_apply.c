@@ -5,6 +5,7 @@
 #include "node/admin/kit/ask.h"
 #include "node/admin/secrets/export_secrets.h"
 #include "node/admin/settings/setting_table.h"
+#include "node/core/clock/own_time.h"
 #include "node/users/switch_table.h"
 #include "node/core/publication.h"
 #include "node/core/retain/delayed.h"
@@ -158,7 +159,7 @@ static void bans_restore(struct shard *sh, struct bytes body, struct transfer_co
     if (!rpc_bans_read(&m, body, arena))
         m.n = 0;
     for (uint32_t i = 0; i < m.n; i++) {
-        if (!ban_is_on(&m.items[i], sh->wall_ms))
+        if (!ban_is_on(&m.items[i], own_time_clock(sh)))
             counts->over++;
         else if (ban_add(sh, &m.items[i], why, sizeof why))
             counts->of[DUMP_BANS]++;

@@ -49,6 +49,8 @@ covey_library(NAME node_core SOURCES
   backlog/member.c
   backlog/member_finished.c
   backlog/member_return.c
+  clock/correction.c
+  clock/date.c
   clock/own_time.c
   clock/own_time_look.c
   conn.c
@@ -157,6 +159,7 @@ covey_library(NAME node_core SOURCES
   queue/long_queue.c
   refusals.c
   retain/delayed.c
+  retain/delayed_dates.c
   retain/delayed_pace.c
   retain/delayed_topic.c
   retain/replay.c

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/deliver.h"
+#include "node/core/clock/correction.h"
 #include "node/core/mail.h"
 #include "node/core/retain/delayed.h"
 #include "node/core/retain/retained.h"
@@ -152,6 +153,7 @@ static void on_mail(struct shard *sh, uint32_t from, struct mail *m)
 
 void shard_on_mail(struct shard *sh, struct mailbag *bag)
 {
+    correction_poll(sh);
     for (uint32_t i = 0; i < bag->n; i++)
         on_mail(sh, bag->from, &bag->items[i]);
     free(bag);

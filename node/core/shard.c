@@ -51,7 +51,7 @@ void shard_set_time(struct shard *sh, uint64_t mono_ms, uint64_t wall_ms)
         sh->standstill = (struct standstill){
             .began_ms = sh->wall_ms, .ended_ms = mono_ms, .count = sh->standstill.count + 1};
     sh->now_ms = mono_ms;
-    sh->wall_ms = wall_ms;
+    sh->wall_ms = wall_ms - (uint64_t)sh->correction.back_ms;
 }
 
 void shard_note_load(struct shard *sh, uint64_t lag_ms, uint64_t memory_bytes)

@@ -6,6 +6,7 @@
  * with a part stands in the header of its own. */
 
 #include "node/core/access/state.h"
+#include "node/core/clock/state.h"
 #include "node/core/counters.h"
 #include "node/core/memory/state.h"
 #include "node/core/node.h"
@@ -91,6 +92,8 @@ struct shard {
     uint64_t sample_us;     /* see shard_sample() */
     uint64_t acked_from_us; /* see shard_acked_from() */
     uint64_t wall_ms;
+    struct time_correction correction; /* as far as this shard has applied it */
+    uint32_t correction_version;
     struct standstill standstill;
     struct points points;
     struct overload overload;
@@ -198,6 +201,7 @@ struct node {
     uint64_t crowded;                                  /* shards, a bit each, see waves_pace(); atomic */
     uint64_t delayed_count;                            /* given so far, not 0 when some are stored, atomic */
     uint64_t tag; /* of this life of the node: one after a crash may use a stamp again */
+    struct node_clock clock;
     struct hlc hlc;
     struct peers peers;
     /* For each partition, the generation of the link over which its routes were last announced; atomic. */
@@ -254,5 +258,19 @@ void mail_push(struct shard *sh, uint32_t to, const struct mail *m);
 /* Calls fn when the I/O layer has read the sockets that are ready now. arg is from malloc(), and is freed if
  * the node ends first. */
 void shard_call_after_input(struct shard *sh, void (*fn)(struct shard *sh, void *arg), void *arg);
+
+/* When the node has started, by its own time. */
+static inline uint64_t shard_start_ms(const struct shard *sh)
+{
+    return sh->node->conf.boot_wall_ms - (uint64_t)sh->correction.back_ms;
+}
+
+/* The moment from which a record of since_ms ages. It is later while the node's downtime is in doubt. */
+static inline uint64_t shard_ages_from(const struct shard *sh, uint64_t since_ms)
+{
+    return unlikely(sh->correction.doubt_ms) && since_ms < shard_start_ms(sh)
+               ? since_ms + (uint64_t)sh->correction.doubt_ms
+               : since_ms;
+}
 
 #endif

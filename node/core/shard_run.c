@@ -4,6 +4,8 @@
 #include "node/core/access/enhanced.h"
 #include "node/core/access/reserved_id.h"
 #include "node/core/access/tenant.h"
+#include "node/core/clock/correction.h"
+#include "node/core/clock/own_time.h"
 #include "node/core/history/histories.h"
 #include "node/core/history/serve.h"
 #include "node/core/memory/queue_memory.h"
@@ -245,6 +247,7 @@ static void own_mail(struct shard *sh)
 
 void shard_tick(struct shard *sh)
 {
+    correction_poll(sh);
     own_mail(sh);
     if (sh->now_ms > sh->tick_ms + STALL_MS) /* what came meanwhile has to be read first */
         sh->patience_ms = sh->now_ms + STALL_MS;
@@ -277,7 +280,7 @@ void shard_tick(struct shard *sh)
     wave_timers(sh);
     blobs_tick(sh, NULL);
     payloads_tick(&sh->payloads);
-    if (sh->number == 0 && sh->now_ms >= sh->sweep_ms)
+    if (sh->number == 0 && sh->now_ms >= sh->sweep_ms && !sh->correction.doubt_ms)
         retained_sweep(sh);
     if (sh->number == 0 && sh->node->conf.store)
         store_journal_set(sh->node->conf.store, sh->node->conf.journal_cost,
@@ -343,6 +346,8 @@ void shard_dirty_each(struct shard *sh, void (*fn)(struct conn *c))
 void shard_shutdown(struct shard *sh)
 {
     sh->persist.is_stopping = 1;
+    if (sh->number == 0)
+        own_time_on_stop(sh);
     if (sh->histories)
         histories_flush(sh, NULL);
     list_each_safe (l, &sh->conns) {

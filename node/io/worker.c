@@ -136,9 +136,11 @@ static void worker_tick(struct worker *w)
         w->tick_ms = w->now_ms;
         w->is_critical = false;
     }
-    if (w->number == 0) /* the shard's time is that of the turn's start */
+    if (w->number == 0) { /* the shard's time is that of the turn's start */
         own_time_look(w->shard,
                       clock_ms(CLOCK_REALTIME_COARSE) - (clock_ms(CLOCK_MONOTONIC_COARSE) - w->now_ms));
+        own_ms_back_set(own_time_back(w->io->node));
+    }
     shard_tick(w->shard);
     worker_cut_late(w);
     list_each (l, &w->acceptors)

@@ -17,18 +17,25 @@ enum { HLC_SHIFT = 16 };
 #define HLC_STAMP_MAX ((uint64_t)1 << 62)
 
 struct hlc {
-    uint64_t last;      /* atomic */
-    int64_t ahead_ms;   /* the machine's clock of the node's own time, see own_time.h; atomic */
-    int64_t lead_ms;    /* stamps of the node's own time; never falls, atomic */
-    uint64_t stored_ms; /* when that was stored, by the node's own time; of shard 0 */
-    int64_t stored_lead_ms;
-    bool has_met; /* another node, since the start; atomic */
+    uint64_t last;                  /* atomic */
+    int64_t lead_ms;                /* stamps of the node's own time; never falls, atomic */
+    uint64_t step_from_ms, step_ms; /* see hlc_step_back(); atomic */
+    bool has_met;                   /* another node, since the start; atomic */
 };
 
 /* A stamp that is greater than all before. own_ms: the node's own time. */
 uint64_t hlc_now(struct hlc *h, uint64_t own_ms);
 /* From here on stamps are greater than this one, which is below HLC_STAMP_MAX. */
 void hlc_see(struct hlc *h, uint64_t stamp);
+/* The node's own time goes back by ms, which other threads learn a little later: an own_ms of from_ms or more
+ * is of such a thread. Call it again with zeros before the own time gets there. */
+void hlc_step_back(struct hlc *h, uint64_t from_ms, uint64_t ms);
+static inline bool hlc_is_stepping(const struct hlc *h)
+{
+    return __atomic_load_n(&h->step_ms, __ATOMIC_RELAXED) != 0;
+}
+/* Lets stamps go back with the own time. Only for a node that has told nobody a stamp. */
+void hlc_forget(struct hlc *h);
 /* By how much stamps are ahead of the node's own time. */
 static inline int64_t hlc_lead_ms(const struct hlc *h)
 {

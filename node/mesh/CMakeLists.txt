@@ -4,7 +4,8 @@ covey_library(NAME node_mesh
     bans.c
     barrier.c
     claims.c
-    commands.c
+    clocks.c
+  commands.c
     dial.c
     dispatch.c
     drain.c

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/mesh/mesh_i.h"
 #include "node/core/clock/own_time.h"
+#include "node/mesh/clocks.h"
 #include "node/mesh/identity.h"
 
 #include "proto/base/mem.h"
@@ -17,6 +18,7 @@ static void peer_info(const struct mesh *m, const struct peer *p, struct mesh_pe
         mb && !p->wire && member_is_replaced(m->members, &mb->id, &mb->addr, bytes_str(mb->name));
     out->linked_since_ms = own_time_shown(m->node, p->link_ms);
     memcpy(out->link_why, p->link_why, sizeof out->link_why);
+    out->clock_error_ms = mesh_clock_error_ms(m, p);
     out->version = p->version;
     out->features = p->features;
     out->transfers = p->transfers_heard;
@@ -55,6 +57,7 @@ void mesh_info(struct mesh *m, struct mesh_info *out)
                               .seeds_n = m->seeds_n,
                               .partitions = m->partitions,
                               .merges = mesh_counter(m, MC_MERGES)};
+    out->clock_error_ms = own_time_machine_ahead(m->node) - own_time_ahead(m->node);
     dial_describe(m, out);
     identity_info(m, out);
     hist_read(&out->forwards, &m->forwards);

@@ -2,6 +2,7 @@
 #include "node/mesh/mesh.h"
 
 #include "node/core/roam/claim.h"
+#include "node/mesh/clocks.h"
 #include "node/mesh/identity.h"
 #include "node/mesh/mesh_i.h"
 #include "proto/base/check.h"
@@ -78,6 +79,7 @@ struct mesh *mesh_new(const struct mesh_conf *conf, uint64_t mono_ms, uint64_t w
     retained_init(m);
     wills_init(m);
     peers_recall(m);
+    mesh_clocks_tick(m);
     return m;
 }
 
@@ -113,7 +115,7 @@ void mesh_free(struct mesh *m)
 void mesh_set_time(struct mesh *m, uint64_t mono_ms, uint64_t wall_ms)
 {
     m->now_ms = mono_ms;
-    m->wall_ms = wall_ms;
+    m->wall_ms = wall_ms - m->back_ms;
 }
 
 /* For picking members, never for secrets. */
@@ -253,6 +255,7 @@ void mesh_tick(struct mesh *m)
         peer_leave_step(m, m->peers[i]);
     }
     peers_meet_step(m);
+    mesh_clocks_tick(m);
     identity_tick(m);
     ids_step(m);
     wills_step(m);

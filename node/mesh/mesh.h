@@ -120,9 +120,10 @@ struct wire {
     uint64_t rx_ms; /* when bytes last came */
     uint64_t tx_ms;
     uint64_t peer_epoch, peer_start;
-    struct skew skew;      /* by the peer's HELLO */
-    uint64_t rx_number;    /* of the last sequenced frame */
-    uint64_t conversation; /* that our RESUME named */
+    struct skew skew;       /* by the peer's HELLO */
+    uint64_t clock_told_ms; /* see clocks.h */
+    uint64_t rx_number;     /* of the last sequenced frame */
+    uint64_t conversation;  /* that our RESUME named */
     uint64_t nonce;
     struct frame_buf *out; /* control frames before the link is attached */
     uint32_t out_at;
@@ -179,9 +180,10 @@ struct mesh_peer_info {
     uint64_t features;
     uint64_t routes; /* of the peer, here */
     bool routes_complete;
-    bool awaits_bans;      /* it has been linked, and its list of bans has not come */
-    uint8_t transfers;     /* enum mesh_transfer, as last heard */
-    uint64_t routes_acked; /* of our changes, by the peer */
+    int64_t clock_error_ms; /* how far its machine's clock is ahead of the date */
+    bool awaits_bans;       /* it has been linked, and its list of bans has not come */
+    uint8_t transfers;      /* enum mesh_transfer, as last heard */
+    uint64_t routes_acked;  /* of our changes, by the peer */
     uint64_t ring_bytes;
     uint64_t forwarded, received; /* messages */
     uint64_t dropped;             /* QoS 0 that found the ring full */
@@ -202,6 +204,7 @@ struct mesh_clone_info {
 };
 
 struct mesh_info {
+    int64_t clock_error_ms; /* how far the machine's clock is ahead of the date */
     struct member self;
     struct cluster_tag tag;
     /* Strangers: nodes of other clusters that were refused lately, because both sides have sessions. */

@@ -43,8 +43,9 @@ struct peer {
     bool was_linked;
     uint32_t last_gap; /* see struct query_mail */
     struct skew skew;
-    uint64_t skew_ms; /* monotonic: as of then; 0: it is not known */
-    uint64_t link_ms; /* wall clock: linked since, or not linked since */
+    uint64_t skew_ms;          /* monotonic: as of then; 0: it is not known */
+    uint64_t machine_ahead_ms; /* its clock, of its own time; modulo 2^64 */
+    uint64_t link_ms;          /* wall clock: linked since, or not linked since */
     char link_why[96];
     char mqtt_address[MESH_ADDRESS_MAX]; /* where clients may be sent; "": not known */
     uint64_t dial_ms;                    /* monotonic: not before */
@@ -122,6 +123,9 @@ struct mesh {
     struct peers *view; /* what shards see of the peers */
     struct members *members;
     uint64_t now_ms, wall_ms, start_ms;
+    uint64_t back_ms;      /* see own_time_back() */
+    bool is_date_agreed;   /* by a majority of clocks */
+    bool has_settled_peer; /* one has greeted whose machine has not just booted */
     uint32_t shards_n;
     struct mailbag *outbox[NODE_SHARDS_MAX];
     struct peer *peers[PEERS_MAX];

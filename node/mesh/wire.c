@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/mesh/mesh_i.h"
-#include "node/core/clock/own_time.h"
+#include "node/mesh/clocks.h"
 #include "node/mesh/identity.h"
 
 #include "proto/base/check.h"
@@ -90,9 +90,8 @@ static void hello_send(struct wire *w)
                           .name = bytes_str(m->conf.name),
                           .mqtt_address = bytes_str(m->conf.mqtt_address),
                           .address = self->addr,
-                          .is_draining = self->is_draining,
-                          .time_ms = m->wall_ms,
-                          .stamp = mesh_stamp(m)};
+                          .is_draining = self->is_draining};
+    mesh_clocks_hello_fill(w, &h);
     identity_describe(m, &h);
     rpc_buf_reset(&m->scratch);
     rpc_hello_put(&m->scratch, &h);
@@ -130,10 +129,9 @@ static void resume_send(struct wire *w)
 {
     struct mesh *m = w->mesh;
     const struct link *l = &w->peer->link;
-    struct rpc_resume r = {.conversation = l->conversation,
-                           .received = l->rx_received,
-                           .nonce = mesh_random(m),
-                           .time_ms = m->wall_ms};
+    struct rpc_resume r = {
+        .conversation = l->conversation, .received = l->rx_received, .nonce = mesh_random(m)};
+    mesh_clocks_resume_fill(w, &r);
     w->conversation = r.conversation;
     w->nonce = r.nonce;
     w->rx_number = r.received;
@@ -221,24 +219,11 @@ static void on_hello(struct wire *w, struct bytes body)
     snprintf(p->mqtt_address, sizeof p->mqtt_address, "%.*s", (int)h.mqtt_address.n,
              (const char *)h.mqtt_address.p);
     p->addr = h.address;
-    w->skew = skew_of(h.time_ms ? h.time_ms : own_time_shown(m->node, m->wall_ms), m->wall_ms, 0);
-    mesh_stamp_see(m, h.stamp);
+    mesh_clocks_on_hello(w, &h);
     w->peer = p;
     w->state = WIRE_RESUME;
     members_on_contact(m->members, &peer, m->now_ms);
     resume_send(w);
-}
-
-/* The time in RESUME was read between our HELLO and now; the peer's own HELLO may have waited for long. A
- * greeting is slow just when links are bad, and then retained messages are judged by it. */
-static void skew_take(const struct wire *w, const struct rpc_resume *r)
-{
-    const struct mesh *m = w->mesh;
-    struct peer *p = w->peer;
-    const struct skew now = r->time_ms ? skew_of(r->time_ms, m->wall_ms, m->now_ms - w->opened_ms) : w->skew;
-    const bool is_known = p->skew_ms && p->epoch == w->peer_epoch;
-    p->skew = is_known ? skew_best(p->skew, m->now_ms - p->skew_ms, now) : now;
-    p->skew_ms = m->now_ms;
 }
 
 static void transfers_tell(struct wire *w)
@@ -283,9 +268,10 @@ static void on_resume(struct wire *w, struct bytes body)
         refuse(w, "it claims to have what was never sent");
         return;
     }
-    skew_take(w, &r);
+    mesh_clocks_on_resume(w, &r);
     w->state = WIRE_UP;
     peer_on_link(m, p, w, how);
+    mesh_clocks_tick(m); /* the bans that follow may have dates */
     if (how == LINK_RESET) {
         w->rx_number = 0;
         peer_on_reset(m, p);
@@ -310,6 +296,7 @@ static void on_control(struct wire *w, unsigned op, struct bytes body)
             refuse(w, "a malformed ACK");
         break;
     case RPC_PING:
+        mesh_clocks_on_ping(w->peer, body);
         if (body.n == 1)
             transfers_hear(w, body.p[0]);
         if (body.n == 8) /* older nodes send none */

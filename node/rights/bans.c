@@ -34,6 +34,18 @@ bool ban_as_parse(enum rpc_ban_as *out, const char *name)
     return false;
 }
 
+static uint64_t ban_time_shifted(uint64_t time_ms, uint64_t ms)
+{
+    const bool is_before_1970 = (int64_t)ms < 0 && time_ms <= 0 - ms;
+    return !time_ms ? 0 : is_before_1970 ? 1 : time_ms + ms;
+}
+
+void ban_shift(struct rpc_ban *b, uint64_t ms)
+{
+    b->at_ms = ban_time_shifted(b->at_ms, ms);
+    b->until_ms = ban_time_shifted(b->until_ms, ms);
+}
+
 void bans_init(struct bans *t, uint64_t seed)
 {
     *t = (struct bans){.seed = seed};
@@ -138,7 +150,7 @@ static uint64_t fades_ms(const struct rpc_ban *b)
     uint64_t tomb_ms = hlc_ms(b->stamp) + TOMBSTONE_MS;
     if (!b->is_gone && b->until_ms == 0)
         return UINT64_MAX;
-    return !b->is_gone && b->until_ms > tomb_ms ? b->until_ms : tomb_ms;
+    return (!b->is_gone && b->until_ms > tomb_ms ? b->until_ms : tomb_ms) + b->doubt_ms;
 }
 
 static bool is_newer(const struct rpc_ban *a, const struct rpc_ban *b)

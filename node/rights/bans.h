@@ -78,7 +78,7 @@ const struct rpc_ban *bans_find(const struct bans *t, const struct ban_subject *
 /* It is not lifted and not over. */
 static inline bool ban_is_on(const struct rpc_ban *b, uint64_t wall_ms)
 {
-    return !b->is_gone && (b->until_ms == 0 || b->until_ms > wall_ms);
+    return !b->is_gone && (b->until_ms == 0 || b->until_ms + b->doubt_ms > wall_ms);
 }
 static inline bool ban_is_for_flapping(const struct rpc_ban *b)
 {
@@ -89,5 +89,8 @@ bool bans_have_room(struct bans *t, enum rpc_ban_as as, uint64_t now_ms, uint64_
 /* Drops tombstones that have done their work. on_drop may be NULL. */
 void bans_sweep(struct bans *t, uint64_t wall_ms, void (*on_drop)(void *ctx, const struct rpc_ban *b),
                 void *ctx);
+
+/* Moves the times of a ban by ms, modulo 2^64. A ban with an end keeps one. */
+void ban_shift(struct rpc_ban *b, uint64_t ms);
 
 #endif

@@ -106,7 +106,9 @@ void undo_log_add(struct undo_log *log, struct store_batch *batch, const char *i
 /* A change goes as a whole, and only for the bytes of newer ones. So an import of any size can be undone. */
 static void pieces_trim(struct undo_log *log, struct piece_walk *w, struct store_batch *batch)
 {
-    const uint64_t now_ms = hlc_ms(node_stamp(log->env->conf.node, own_now_ms()));
+    /* Stamps may follow a peer's wrong clock, and the date a jump that is not confirmed yet. */
+    const uint64_t stamp_ms = hlc_ms(node_stamp(log->env->conf.node, own_now_ms())), date_ms = wall_ms();
+    const uint64_t now_ms = stamp_ms < date_ms ? stamp_ms : date_ms;
     char id[sizeof w->id] = "";
     uint64_t used, store_max, changes = 0;
     bool is_over = false;

@@ -30,6 +30,9 @@ void rpc_hello_put(struct rpc_buf *b, const struct rpc_hello *m)
     p.merged_id = m->merged_id;
     p.start = m->start;
     p.up_ms = m->up_ms;
+    p.has_booted = m->has_booted;
+    p.date_ahead_ms = m->date_ahead_ms;
+    p.is_date_agreed = m->is_date_agreed;
     rpc_pack(b, &p.base);
     free(p.cluster);
     free(p.name);
@@ -55,6 +58,9 @@ bool rpc_hello_read(struct rpc_hello *m, struct bytes body, struct rpc_arena *a)
                             .merged_id = p->merged_id,
                             .start = p->start,
                             .up_ms = p->up_ms,
+                            .has_booted = p->has_booted,
+                            .date_ahead_ms = p->date_ahead_ms,
+                            .is_date_agreed = p->is_date_agreed,
                             .is_draining = p->is_draining,
                             .time_ms = p->time_ms,
                             .stamp = p->stamp};
@@ -91,6 +97,8 @@ void rpc_resume_put(struct rpc_buf *b, const struct rpc_resume *m)
     p.received = m->received;
     p.nonce = m->nonce;
     p.time_ms = m->time_ms;
+    p.machine_ahead_ms = m->machine_ahead_ms;
+    p.stamp = m->stamp;
     rpc_pack(b, &p.base);
 }
 
@@ -99,7 +107,8 @@ bool rpc_resume_read(struct rpc_resume *m, struct bytes body, struct rpc_arena *
     const Covey__Rpc__Resume *p = rpc_unpack(&covey__rpc__resume__descriptor, body, a);
     if (!p)
         return false;
-    *m = (struct rpc_resume){p->conversation, p->received, p->nonce, p->time_ms};
+    *m = (struct rpc_resume){p->conversation, p->received,         p->nonce,
+                             p->time_ms,      p->machine_ahead_ms, p->stamp};
     return true;
 }
 

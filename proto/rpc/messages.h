@@ -51,6 +51,8 @@ struct rpc_hello {
     struct cluster_tag tag;
     uint64_t merged_id;
     uint64_t start, up_ms;
+    uint64_t date_ahead_ms;
+    bool is_date_agreed, has_booted;
 };
 void rpc_hello_put(struct rpc_buf *b, const struct rpc_hello *m);
 bool rpc_hello_read(struct rpc_hello *m, struct bytes body, struct rpc_arena *a);
@@ -74,6 +76,8 @@ struct rpc_resume {
     uint64_t received;
     uint64_t nonce;
     uint64_t time_ms;
+    uint64_t machine_ahead_ms;
+    uint64_t stamp;
 };
 void rpc_resume_put(struct rpc_buf *b, const struct rpc_resume *m);
 bool rpc_resume_read(struct rpc_resume *m, struct bytes body, struct rpc_arena *a);
@@ -288,6 +292,9 @@ struct rpc_ban {
     uint64_t node;
     bool is_gone;         /* lifted */
     struct bytes history; /* node/kit/merge.h; n 0: none */
+    /* Neither sent nor stored: */
+    bool is_old;       /* it was loaded at the node's start */
+    uint64_t doubt_ms; /* it lasts so much longer while the node's downtime is in doubt */
 };
 struct rpc_bans {
     struct rpc_ban *items;

@@ -3,8 +3,10 @@
 time. libfaketime stands for `date -s`; the monotonic clock goes on as it is."""
 from __future__ import annotations
 
+import ctypes
 import os
 import time
+import uuid
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -15,6 +17,7 @@ from streams import WAIT
 from wire import MESSAGE_EXPIRY, SESSION_EXPIRY, WILL_DELAY, Will
 
 LIBRARY = f"/usr/lib/{os.uname().machine}-linux-gnu/faketime/libfaketimeMT.so.1"
+CLONE_NEWNS, MS_BIND, MS_PRIVATE_ALL = 0x20000, 0x1000, 0x44000
 DAY = 24 * 3600
 LATE = 3        # seconds that a busy machine may need
 ENDS, STAYS = 4, 120        # seconds
@@ -34,6 +37,19 @@ class Clock:
         with open(self.path + ".new", "w", encoding="utf-8") as file:
             file.write(f"{offset:+d}s\n")
         os.rename(self.path + ".new", self.path)
+
+    def reboot(self, node: Node) -> None:
+        """From its next start on, the node sees another boot id, in a mount namespace of its own. Needs root."""
+        libc, path = ctypes.CDLL(None), self.path + ".boot"
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(f"{uuid.uuid4()}\n")
+
+        def prepare() -> None:
+            type(node)._prepare(node)
+            assert libc.unshare(CLONE_NEWNS) == 0 and libc.mount(None, b"/", None, MS_PRIVATE_ALL, None) == 0
+            assert libc.mount(path.encode(), b"/proc/sys/kernel/random/boot_id", None, MS_BIND, None) == 0
+
+        setattr(node, "_prepare", prepare)
 
 
 class Row:

@@ -35,6 +35,7 @@ covey_series(seeds 300 sim --steps 800 --seeds)
 covey_series(cluster 300 sim --nodes 3 --steps 600 --seeds)
 covey_series(deferred 300 sim --flush 3000 --steps 800 --seeds)
 covey_series(deferred_cluster 100 sim --flush 3000 --nodes 3 --steps 600 --seeds)
+covey_series(wrong_clocks 10 sim --nodes 3 --steps 5000 --faults wrongclocks,links,power,stalls,hops --seeds)
 covey_series(calm 100 sim --nodes 3 --calm --steps 600 --seeds)
 covey_series(planned 50 sim --nodes 3 --steps 5000 --faults links,power,starts,stalls,stops,disks,clocks,hops --seeds)
 covey_series(five 10 sim --nodes 5 --steps 5000 --faults links,deaths,stalls,hops --seeds)
@@ -70,6 +71,13 @@ covey_scenarios(sim_sessions scenario_sessions.c
   the_last_one_is_retained_by_a_clock_that_began_ahead retained_and_read_late the_newer_connection_stays
   the_newer_one_of_the_smaller_side_stays the_newer_one_stays_by_a_slow_clock the_newer_one_stays_by_a_fast_clock
   the_newer_one_stays_after_a_start_alone idle_links_carry_stamps)
+covey_scenarios(sim_clocks scenario_clocks.c)
+foreach(name
+  a_member_boots_with_a_wrong_clock a_member_boots_alone_with_a_wrong_clock an_empty_member_has_a_wrong_clock
+  a_members_clock_is_set all_boot_late_and_are_set a_single_clock_is_corrected a_single_clock_is_corrected_by_a_boot
+  a_single_node_was_off_for_long)
+  covey_series(scenario/${name} 8 sim_clocks ${name} --seeds)
+endforeach()
 covey_scenarios(sim_outages scenario_outages.c
   one_starts_while_another_stalls all_start_one_by_one a_node_is_restarted all_are_restarted a_node_is_dead_for_a_while
   order_over_a_long_stall order_over_a_death order_over_a_cut_link a_cut_link_costs_clean_clients_nothing

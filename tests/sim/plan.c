@@ -7,13 +7,14 @@
 /* Faults that have a beginning and an end: one after the other or at once, each with clients that publish and
  * move before, during and after it. */
 
-enum { WORDS = 9, DUE_MAX = 64, GAP_MS = 3000, LONG_MS = 30000 };
+enum { WORDS = 10, DUE_MAX = 64, GAP_MS = 3000, LONG_MS = 30000 };
 
 typedef void (*deed)(struct sim *s, uint32_t a, uint32_t b);
 
 struct plan {
     unsigned chosen[WORDS], chosen_n;
     uint64_t next_ms; /* of the next fault */
+    int64_t clock_error_ms;
     struct due {
         uint64_t ms;
         deed what; /* NULL: free */
@@ -140,6 +141,26 @@ static void clocks(struct sim *s, uint32_t a, uint32_t b)
     world_clock_jump(s->world, a, (int64_t)world_random(s->world, 7200000) - 3600000);
 }
 
+static void clock_correct(struct sim *s, uint32_t a, uint32_t b)
+{
+    (void)b;
+    world_clock_jump(s->world, a, -s->plan->clock_error_ms);
+    s->plan->clock_error_ms = 0;
+}
+
+/* One machine at a time boots with a wrong clock, which is corrected later. */
+static void wrong_clocks(struct sim *s, uint32_t a, uint32_t b)
+{
+    static const int64_t hours[] = {-240, -2, 2, 9600};
+    if (s->plan->clock_error_ms)
+        return;
+    down(s, a, b);
+    s->plan->clock_error_ms = hours[world_random(s->world, array_len(hours))] * 3600 * 1000;
+    world_clock_jump(s->world, a, s->plan->clock_error_ms);
+    later(s, world_random(s->world, 2000), up, a, 0);
+    later(s, 2000 + some_time(s), clock_correct, a, 0);
+}
+
 /* A client that goes there and back, or round, within a second. */
 static void hops(struct sim *s, uint32_t a, uint32_t b)
 {
@@ -155,7 +176,7 @@ static const struct {
     deed what;
 } words[WORDS] = {
     {"links", links}, {"power", power}, {"starts", starts}, {"stalls", stalls}, {"deaths", deaths},
-    {"stops", stops}, {"disks", disks}, {"clocks", clocks}, {"hops", hops},
+    {"stops", stops}, {"disks", disks}, {"clocks", clocks}, {"hops", hops},     {"wrongclocks", wrong_clocks},
 };
 
 /* ---- the plan ------------------------------------------------------------------------------------- */

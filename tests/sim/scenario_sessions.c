@@ -162,6 +162,9 @@ static void the_last_one_is_retained(struct stage *s, uint32_t from, uint32_t to
     expect_retained(s, "r", "newer");
 }
 
+/* A larger error of one clock is outvoted, and never reaches the stamps. */
+enum { UNNOTICED_MS = 30 * 1000 };
+
 static void cut_off(struct stage *s, uint32_t node)
 {
     for (uint32_t i = 0; i < world_nodes(s->world); i++)
@@ -172,14 +175,14 @@ static void cut_off(struct stage *s, uint32_t node)
 static void the_last_one_is_retained_by_a_clock_set_ahead(struct stage *s)
 {
     cut_off(s, 1);
-    world_clock_jump(s->world, 1, 7200 * 1000);
+    world_clock_jump(s->world, 1, UNNOTICED_MS);
     stage_run(s, 1000);
     the_last_one_is_retained(s, 1, 2);
 }
 /* A node knows how far the clock of another one is ahead, and starts again where it cannot hear of it. */
 static void the_last_one_is_retained_after_a_restart(struct stage *s)
 {
-    start_with_clock(s, 2, 7200 * 1000);
+    start_with_clock(s, 2, UNNOTICED_MS);
     stage_run(s, 1000);
     cut_off(s, 1);
     world_crash(s->world, 1, s->world->nodes[1].shards);
@@ -250,7 +253,7 @@ static void the_newer_one_of_the_smaller_side_stays(struct stage *s)
 }
 static void the_newer_one_stays_by_a_slow_clock(struct stage *s)
 {
-    start_with_clock(s, 2, 60 * 1000);
+    start_with_clock(s, 2, UNNOTICED_MS);
     newer_on(s, 2, 0);
 }
 static void the_newer_one_stays_by_a_fast_clock(struct stage *s)

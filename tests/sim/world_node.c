@@ -69,22 +69,22 @@ void world_node_init(struct world_node *n, struct world *w, uint32_t number)
     store_batch_init(&n->deferred);
 }
 
-/* As node/app does; answers how far the clock is ahead of the node's own time. */
-static int64_t own_time_start(struct world_node *n)
+/* As node/app does. */
+static struct own_time_start time_begin(struct world_node *n)
 {
     struct store_reader *r;
     struct store_batch b;
     const struct store_batch *batches[1] = {&b};
     struct own_time_machine m = {world_node_clock_ms(n), n->world->now_ms,
                                  bytes_of(&n->machine_starts, sizeof n->machine_starts)};
-    int64_t ahead_ms;
     store_batch_init(&b);
     CHECK(store_look_begin(&r, n->store) == OK);
-    n->own_ms = own_time_begin(r, &b, &m, &ahead_ms) - n->world->now_ms;
+    const struct own_time_start start = own_time_begin(r, &b, &m);
+    n->own_ms = start.own_ms - n->world->now_ms;
     store_look_end(r);
     CHECK(store_commit(n->store, batches, 1) == OK);
     store_batch_fini(&b);
-    return ahead_ms;
+    return start;
 }
 
 static struct partition_conf partitions_of(const struct world_node *n)
@@ -112,7 +112,7 @@ void world_node_start(struct world_node *n, uint32_t shards)
     const uint32_t shards_before = n->shards;
     n->shards = shards == SHARDS_MIXED ? mixed[world_random(w, array_len(mixed))] : shards;
     world_trace(w, "node %u has %u shards", n->number, n->shards);
-    int64_t ahead_ms = own_time_start(n);
+    const struct own_time_start start = time_begin(n);
     struct node_conf nc = {.name = n->name,
                            .version = "0",
                            .blob_bytes = w->timers.blob_bytes,
@@ -132,7 +132,7 @@ void world_node_start(struct world_node *n, uint32_t shards)
                            .log = w->nodes_n > 1 ? &n->log : NULL};
     n->starts++;
     CHECK(node_new(&n->node, &nc) == OK);
-    own_time_begun(n->node, ahead_ms);
+    own_time_begun(n->node, &start);
     for (uint32_t i = 0; i < n->shards; i++)
         shard_set_time(node_shard(n->node, i), w->now_ms, world_node_own_ms(n));
     CHECK(node_load(n->node) == OK);

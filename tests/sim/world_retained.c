@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/retain/retained_meta.h"
+#include "node/core/clock/own_time.h"
 #include "proto/base/check.h"
 #include "storage/walk.h"
 #include "tests/sim/world_i.h"
@@ -20,7 +21,7 @@ static void table_skip(struct table *t)
 {
     struct retained_meta m;
     while (t->e == OK && retained_meta_read(&m, t->key, t->value) &&
-           retained_has_faded(m.fades_ms, world_node_own_ms(t->node)))
+           retained_has_faded(m.fades_ms, world_node_own_ms(t->node) - own_time_back(t->node->node)))
         t->e = store_next(t->reader, &t->key, &t->value);
 }
 

@@ -4,6 +4,7 @@ covey_module(NAME node_admin_nodes SOURCES
   api_join_token.c
   api_node_control.c
   api_rebalance.c
+  clock_alarms.c
   cluster_text.c
   command_cluster.c
   command_enroll.c

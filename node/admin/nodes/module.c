@@ -4,6 +4,7 @@
 #include "node/admin/command/listings.h"
 #include "node/admin/kit/route.h"
 #include "node/admin/module.h"
+#include "node/admin/nodes/clock_alarms.h"
 #include "node/admin/nodes/rebalance.h"
 
 #include <stdlib.h>
@@ -108,9 +109,10 @@ static void peer_look(struct admin_env *env, uint64_t wall_ms, const struct mesh
 static void cluster_look(struct admin_env *env, uint64_t wall_ms)
 {
     struct mesh_info info;
-    if (cluster_view_info(env->conf.cluster, &info))
-        for (uint32_t i = 0; i < info.peers_n; i++)
-            peer_look(env, wall_ms, &info, &info.peers[i]);
+    const bool has_info = cluster_view_info(env->conf.cluster, &info);
+    clock_alarms_check(env, wall_ms, has_info ? &info : NULL);
+    for (uint32_t i = 0; has_info && i < info.peers_n; i++)
+        peer_look(env, wall_ms, &info, &info.peers[i]);
     free(info.peers);
 }
 
@@ -125,7 +127,7 @@ const struct admin_module cluster_module = {
     .commands = {commands_cluster, commands_node_control, commands_share},
     .help_groups = {[HELP_CLUSTER] = "cluster"},
     .listings = cluster_listings,
-    .alarms = {peer_alarms},
+    .alarms = {peer_alarms, clock_alarms},
     .tick = cluster_look,
     .stop = cluster_module_stop,
 };

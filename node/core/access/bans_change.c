@@ -18,19 +18,6 @@ enum { KEY_N = 16, SWEEP_EVERY_MS = 10000 };
 
 /* ---- changes -------------------------------------------------------------------------------------- */
 
-/* Here bans end by the node's own time; others get, and give, that of the machine. */
-static void times_show(const struct shard *sh, struct rpc_ban *b)
-{
-    b->at_ms = own_time_shown(sh->node, b->at_ms);
-    b->until_ms = own_time_shown(sh->node, b->until_ms);
-}
-
-static void times_take(const struct shard *sh, struct rpc_ban *b)
-{
-    b->at_ms = own_time_of(sh->node, b->at_ms);
-    b->until_ms = own_time_of(sh->node, b->until_ms);
-}
-
 struct ban_mail *ban_mail_new(struct bytes body)
 {
     struct ban_mail *m = mem_zalloc(sizeof *m + body.n);
@@ -110,7 +97,6 @@ static void cluster_tell(struct shard *sh, struct rpc_ban b)
     struct rpc_buf buf = {0};
     if (!sh->node->conf.is_clustered)
         return;
-    times_show(sh, &b);
     rpc_bans_put(&buf, &(struct rpc_bans){.items = &b, .n = 1, .is_change = true});
     tell(sh, MAIL_TO_CLUSTER, rpc_buf_bytes(&buf));
     rpc_buf_fini(&buf);
@@ -190,8 +176,6 @@ void bans_arrive(struct shard *sh, struct ban_mail *mail)
         c->arena = rpc_arena_new();
     rpc_arena_reset(c->arena);
     if (rpc_bans_read(&m, bytes_of(mail->body, mail->n), c->arena)) {
-        for (uint32_t i = 0; sh->number == 0 && i < m.n; i++)
-            times_take(sh, &m.items[i]);
         take(sh, &m);
         if (sh->number == 0)
             spread(sh, &m);
@@ -251,7 +235,7 @@ bool ban_add(struct shard *sh, const struct rpc_ban *ban, char *why, size_t n)
     CHECK(sh->number == 0);
     if (!ban_validate(&b, text, why, n))
         return false;
-    times_take(sh, &b);
+    ban_shift(&b, (uint64_t)-own_time_ahead(sh->node));
     if (b.until_ms && b.until_ms <= sh->wall_ms) {
         snprintf(why, n, "it would be over already");
         return false;
@@ -284,8 +268,8 @@ bool ban_del(struct shard *sh, enum rpc_ban_as as, struct bytes who)
 
 /* ---- listing -------------------------------------------------------------------------------------- */
 
-/* A few hundred from *place on. False: that was all. */
-static bool pack(struct shard *sh, uint32_t *place, struct rpc_buf *out,
+/* A few hundred from *place on, with times that are so far ahead. False: that was all. */
+static bool pack(struct shard *sh, uint32_t *place, struct rpc_buf *out, uint64_t ahead_ms,
                  bool (*wanted)(const struct rpc_ban *b, uint64_t wall_ms))
 {
     struct rpc_ban items[BANS_PIECE_MAX];
@@ -294,7 +278,7 @@ static bool pack(struct shard *sh, uint32_t *place, struct rpc_buf *out,
     while (n < BANS_PIECE_MAX && (e = ptrtab_next(&sh->bans.all, place))) {
         if (!wanted || wanted(&e->b, sh->wall_ms)) {
             items[n] = e->b;
-            times_show(sh, &items[n++]);
+            ban_shift(&items[n++], ahead_ms);
         }
     }
     rpc_bans_put(out, &(struct rpc_bans){.items = items, .n = n});
@@ -303,7 +287,7 @@ static bool pack(struct shard *sh, uint32_t *place, struct rpc_buf *out,
 
 bool bans_list(struct shard *sh, uint32_t *place, struct rpc_buf *out)
 {
-    return pack(sh, place, out, ban_is_on);
+    return pack(sh, place, out, (uint64_t)own_time_ahead(sh->node), ban_is_on);
 }
 
 void bans_tell_all(struct shard *sh, void *arg)
@@ -316,7 +300,7 @@ void bans_tell_all(struct shard *sh, void *arg)
         return;
     while (more) {
         rpc_buf_reset(&buf);
-        more = pack(sh, &place, &buf, NULL);
+        more = pack(sh, &place, &buf, 0, NULL);
         struct ban_mail *m = ban_mail_new(rpc_buf_bytes(&buf));
         m->to = to->to;
         m->life = to->life;
@@ -404,6 +388,19 @@ void bans_tick(struct shard *sh)
     bans_sweep(&sh->bans, sh->wall_ms, stores ? store_del : NULL, sh);
 }
 
+void bans_correct(struct shard *sh, uint64_t step_ms, int64_t aged_ms)
+{
+    uint32_t at = 0;
+    for (struct ban *e; (e = ptrtab_next(&sh->bans.all, &at));) {
+        const uint64_t sooner_ms = e->b.is_old ? (uint64_t)aged_ms : step_ms;
+        e->b.doubt_ms = e->b.is_old ? (uint64_t)sh->correction.doubt_ms : 0;
+        ban_shift(&e->b, 0 - sooner_ms);
+        if (sooner_ms && sh->number == 0)
+            store_put(sh, &e->b);
+    }
+    sh->ban_changes.sweep_ms = 0; /* a network or a pattern may be banned again */
+}
+
 static void mails_free(struct ban_mail *m)
 {
     while (m) {
@@ -431,6 +428,8 @@ static void load_one(struct node *n, struct bytes value, struct rpc_arena *a)
         return;
     }
     hlc_see(&n->hlc, m.items[0].stamp);
+    m.items[0].is_old = true;
+    m.items[0].doubt_ms = (uint64_t)n->clock.correction.doubt_ms;
     for (uint32_t i = 0; i < n->conf.shards; i++)
         bans_put(&n->shards[i]->bans, &m.items[0], n->conf.boot_wall_ms);
 }

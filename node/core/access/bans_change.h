@@ -88,4 +88,8 @@ void bans_store_all(struct shard *sh, void *batch);
 /* Reads the store into all shards. Before they start. */
 MUST_USE enum err bans_load(struct node *n);
 
+/* Applies a correction of the downtime: the own time has gone back by step_ms, and bans from before the
+ * node's start are aged_ms older. */
+void bans_correct(struct shard *sh, uint64_t step_ms, int64_t aged_ms);
+
 #endif

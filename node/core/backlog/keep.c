@@ -71,7 +71,8 @@ static bool is_over_limit(const struct group_backlog *b)
 uint64_t backlog_orphan_left_ms(const struct group_backlog *b)
 {
     const struct shard *sh = b->shard;
-    const uint64_t end_ms = b->session->since_ms + sh->settings->orphan_expiry_s * 1000ull;
+    const uint64_t end_ms =
+        shard_ages_from(sh, b->session->since_ms) + sh->settings->orphan_expiry_s * 1000ull;
     return b->session->is_orphaned && end_ms > sh->wall_ms ? end_ms - sh->wall_ms : 0;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/history/retention.h"
 
+#include "node/core/clock/date.h"
 #include "node/core/partition/alone.h"
 #include "node/core/partition/state.h"
 #include "node/core/queue/budget.h"
@@ -76,6 +77,18 @@ static bool batch_is_full(struct history *h)
     return h->session->q->chunks_n >= BATCH_CHUNKS || h->batch_bytes >= BATCH_BYTES + h->unstored_bytes;
 }
 
+/* Messages from before the own time went back lie in the future, and would hold up all newer ones. They age
+ * from when the first of them became the oldest. */
+static uint64_t oldest_ages_from(struct history *h, const struct msg *m)
+{
+    const struct shard *sh = h->session->shard;
+    if (m->created_ms < sh->wall_ms + DATE_TOLERANCE_MS)
+        h->future_seen_ms = 0;
+    else if (!h->future_seen_ms)
+        h->future_seen_ms = sh->wall_ms;
+    return h->future_seen_ms ? h->future_seen_ms : shard_ages_from(sh, m->created_ms);
+}
+
 /* Returns true if the next turn has more to drop. */
 static bool history_trim(struct history *h)
 {
@@ -85,8 +98,9 @@ static bool history_trim(struct history *h)
     bool is_trimmed = false;
     for (; messages < TURN_MESSAGES && bytes < TURN_BYTES && !batch_is_full(h); messages++) {
         const struct slot *slot = history_oldest(h);
-        const bool is_within_limits = slot && !h->deleter.id && q->queued_bytes <= h->stored.bytes_max &&
-                                      slot->msg->created_ms + h->stored.age_ms_max > s->shard->wall_ms;
+        const bool is_within_limits =
+            slot && !h->deleter.id && q->queued_bytes <= h->stored.bytes_max &&
+            oldest_ages_from(h, slot->msg) + h->stored.age_ms_max > s->shard->wall_ms;
         if (!slot || (is_within_limits && q->queued_bytes <= h->space_bytes)) {
             h->is_retention_due = false;
             break;

@@ -28,6 +28,7 @@ struct history {
     struct endpoint deleter; /* waits until retention has dropped all messages; id 0: nobody does */
     uint64_t batch_bytes;    /* of the messages that it has dropped in `batch` */
     uint8_t batch;           /* as in struct persist */
+    uint64_t future_seen_ms; /* see oldest_ages_from() in retention.c */
     bool is_retention_due;
     enum { HISTORY_UNANNOUNCED, HISTORY_ANNOUNCING, HISTORY_OPEN } stage;
 };

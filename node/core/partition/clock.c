@@ -40,8 +40,9 @@ void partition_clock_hear(struct shard *sh, const struct leadership *lead, uint6
     const bool is_new_group = c->group_id != lead->group_id;
     if (time_ms >= INT64_MAX / 4)
         return;
-    /* The fastest announcement of a leader gives the best estimate of its time. */
-    if (is_new_group || c->epoch != lead->epoch || offset > c->offset)
+    /* The fastest announcement of a leader gives the best estimate of its time. One from before a step of
+     * the own time would seem the fastest. */
+    if (is_new_group || c->epoch != lead->epoch || (offset > c->offset && !hlc_is_stepping(&sh->node->hlc)))
         *c = (struct partition_clock){lead->group_id, lead->epoch, offset, c->stored};
     if (is_new_group || c->offset < c->stored || c->offset > c->stored + 2 * SLACK_MS)
         clock_store(sh, lead->partition);
@@ -106,5 +107,6 @@ uint64_t partition_time_ms(const struct partition *p)
 
 void partition_clock_seal(const struct partition *p, struct store_batch *b)
 {
-    be64_put(store_batch_reserve(b, STORE_META, time_key(), 8), partition_time_ms(p));
+    be64_put(store_batch_reserve(b, STORE_META, time_key(), 8),
+             partition_time_ms(p) - (uint64_t)p->shard->correction.doubt_ms);
 }

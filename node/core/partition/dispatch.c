@@ -113,7 +113,7 @@ void partitions_fini(struct shard *sh)
 static void routes_await(struct shard *sh)
 {
     const struct node *n = sh->node;
-    bool is_late = sh->wall_ms >= n->conf.boot_wall_ms + n->conf.partitions.forward_ms;
+    bool is_late = sh->wall_ms >= shard_start_ms(sh) + n->conf.partitions.forward_ms;
     struct partitions *all = sh->partitions;
     const uint64_t unknown = partitions_unknown(all, &n->peers);
     const bool held_tunnels = all->holds_tunnels;

@@ -69,7 +69,7 @@ static uint64_t idle_ms_of(const struct session *s, const struct long_queue *l)
     if (s->awaits_edge)
         return 0;
     const uint64_t served_ms = s->partition ? ms_since(session_partition(s)->opened_ms, sh->now_ms)
-                                            : ms_since(sh->node->conf.boot_wall_ms, sh->wall_ms);
+                                            : ms_since(shard_start_ms(sh), sh->wall_ms);
     const uint64_t idle_ms = ms_since(l->taken_ms > s->since_ms ? l->taken_ms : s->since_ms, sh->wall_ms);
     return idle_ms < served_ms ? idle_ms : served_ms;
 }

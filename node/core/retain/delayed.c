@@ -10,6 +10,7 @@
 #include "node/core/partition/stream/sender.h"
 #include "node/core/publication_route.h"
 #include "node/core/publication_tenant.h"
+#include "node/core/retain/delayed_dates.h"
 #include "node/core/retain/delayed_pace.h"
 #include "node/core/retain/delayed_topic.h"
 #include "node/core/session/persist.h"
@@ -52,6 +53,7 @@ static void run_end(struct shard *sh, struct run *r)
 
 void delayed_fini(struct delayed *d)
 {
+    delayed_dates_fini(d);
     list_each_safe (l, &d->runs)
         free(container_of(l, struct run, link));
 }
@@ -75,6 +77,7 @@ static bool put(struct shard *sh, struct publication *p, const struct msg *m, ui
     msg_record_put(record, m);
     mirror_put(sh, p, STORE_DELAYED, t.key, bytes_of(record, n));
     free(record);
+    delayed_dates_on_put(sh, t.key);
     return true;
 }
 
@@ -266,18 +269,28 @@ static void again_look(struct shard *sh)
     }
 }
 
+/* Skips the messages that only a downtime in doubt makes due: there may be many, for minutes. */
+static enum err row_next(struct shard *sh, struct bytes *key, struct bytes *record)
+{
+    uint8_t start[8];
+    if (shard_ages_from(sh, be64_get(key->p)) <= sh->wall_ms)
+        return store_next(sh->reader, key, record);
+    be64_put(start, shard_start_ms(sh));
+    return store_seek(sh->reader, STORE_DELAYED, bytes_of(start, sizeof start), key, record);
+}
+
 /* The next one that is due and not under way, behind the last; the snapshot stays open. NULL: none is. */
 static struct run *next_due(struct shard *sh, struct bytes *record)
 {
     struct delayed *d = &sh->delayed;
     struct bytes key;
     enum err e = store_seek(sh->reader, STORE_DELAYED, bytes_of(d->last, KEY_N), &key, record);
-    for (; e == OK || e == ERR_CORRUPT; e = store_next(sh->reader, &key, record)) {
+    for (; e == OK || e == ERR_CORRUPT; e = row_next(sh, &key, record)) {
         d->steps++;
         if (key.n != KEY_N || be64_get(key.p) > sh->wall_ms)
             return NULL;
         memcpy(d->last, key.p, KEY_N);
-        if (!is_under_way(d, key))
+        if (!is_under_way(d, key) && !delayed_dates_hold(sh, key))
             break;
     }
     if (e != OK && e != ERR_CORRUPT)
@@ -326,6 +339,7 @@ void delayed_tick(struct shard *sh)
     if (!__atomic_load_n(&sh->node->delayed_count, __ATOMIC_RELAXED) || sh->number != 0 || !may_publish(sh))
         return;
     memset(d->last, 0, KEY_N); /* one may have been put before those that were looked at */
+    delayed_dates_tick(sh, is_under_way);
     again_look(sh);
     go_on(sh);
 }
@@ -358,4 +372,5 @@ bool delayed_delete(struct shard *sh, struct bytes key)
 void delayed_load(struct node *n)
 {
     n->delayed_count = store_count(n->conf.store, STORE_DELAYED) > 0;
+    delayed_dates_load(n->shards[0]);
 }

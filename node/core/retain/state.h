@@ -28,7 +28,8 @@ enum { DELAYED_KEY_N = 16, DELAYED_RUNS_MIN = 16 /* at a time, with a subscriber
 
 /* Of shard 0. */
 struct delayed {
-    struct list runs; /* messages that are due and not yet deleted */
+    struct delayed_dates *dates; /* see delayed_dates.h; NULL: no correction is possible */
+    struct list runs;            /* messages that are due and not yet deleted */
     uint32_t runs_n;
     uint32_t runs_max; /* so many may be: fewer when a subscriber cannot follow */
     uint64_t rest_ms;  /* none begins before (monotonic) */

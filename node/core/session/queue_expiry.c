@@ -252,7 +252,7 @@ static void index_add(struct sendq *q, const struct expiry_span *span)
 static bool index_extend(struct session *s)
 {
     struct sendq *q = s->q;
-    if (q->expiry_ms > s->shard->wall_ms)
+    if (q->expiry_ms > s->shard->wall_ms || s->shard->correction.doubt_ms)
         return false;
     tail_expire(s);
     if (!q->expiries)

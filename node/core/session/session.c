@@ -200,12 +200,12 @@ static uint64_t session_end_ms(const struct session *s)
 {
     if (s->expiry_s == SECONDS_FOREVER)
         return UINT64_MAX;
-    return s->since_ms + (uint64_t)s->expiry_s * 1000;
+    return shard_ages_from(s->shard, s->since_ms) + (uint64_t)s->expiry_s * 1000;
 }
 
 uint64_t session_will_ms(const struct session *s)
 {
-    return s->since_ms + (uint64_t)s->will->delay_s * 1000;
+    return shard_ages_from(s->shard, s->since_ms) + (uint64_t)s->will->delay_s * 1000;
 }
 
 /* A will or a lost connection that a node finds at its start waits until the other nodes have been met, who
@@ -214,7 +214,7 @@ static uint64_t timer_ms(const struct session *s, uint64_t due_ms)
 {
     const struct node_conf *conf = &s->shard->node->conf;
     uint64_t met_ms = (s->will || s->reports_loss) && conf->is_clustered && !s->partition
-                          ? conf->boot_wall_ms + SESSION_MEET_MS
+                          ? shard_start_ms(s->shard) + SESSION_MEET_MS
                           : 0;
     return due_ms > met_ms ? due_ms : met_ms;
 }

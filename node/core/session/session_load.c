@@ -86,8 +86,9 @@ static void load_state(struct loader *l, struct session *s)
 static void load_times(struct session *s, const struct record_session *r)
 {
     bool was_offline = (r->stamp || r->is_orphaned) && r->offline_since_ms;
-    s->since_ms = was_offline ? r->offline_since_ms : s->shard->wall_ms;
-    const uint64_t boot_ms = s->shard->node->conf.boot_wall_ms;
+    s->since_ms =
+        was_offline && r->offline_since_ms < s->shard->wall_ms ? r->offline_since_ms : s->shard->wall_ms;
+    const uint64_t boot_ms = shard_start_ms(s->shard);
     if (s->created_ms >= boot_ms) /* the machine has begun with a clock that is behind */
         s->created_ms = boot_ms - 1;
     /* Whoever has claimed the client id since has the newer stamp. */

@@ -13,9 +13,8 @@
 #include "node/io/access/remember.h"
 #include "node/io/devices/known.h"
 #include "node/rights/identity.h"
+#include "proto/base/clock.h"
 #include "proto/base/mem.h"
-
-#include <time.h>
 
 static const char catching_up[] = "This node is still fetching the users of its cluster; try again";
 
@@ -101,7 +100,7 @@ static enum vet_verdict step_run(struct authn *a, const struct authn_files *f, e
             return pace->has_time ? authn_jwt_by_url(&f->jwt, a->jwks, pace->miss, q, out) : VET_WAIT;
         if (!pace->has_time && jwt_keys_are_slow(f->jwt_keys))
             return VET_WAIT;
-        return authn_jwt(&f->jwt, f->jwt_keys, (uint64_t)time(NULL), q, out);
+        return authn_jwt(&f->jwt, f->jwt_keys, wall_ms() / 1000, q, out);
     case VET_SOURCES:
         if (pace->has_time && pace->login && pace->login->user.hash)
             return authn_sources_verify(&a->sources, q, pace->login, out);

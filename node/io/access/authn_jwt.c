@@ -6,12 +6,12 @@
 #include "node/io/access/jwks.h"
 #include "node/rights/acl.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/placeholder.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 const char *authn_jwt_claim_judge(const char *claim)
 {
@@ -201,7 +201,7 @@ enum vet_verdict authn_jwt(const struct authn_jwt_conf *conf, const struct jwt_k
 enum vet_verdict authn_jwt_by_url(const struct authn_jwt_conf *conf, struct jwks *jwks, enum jwks_miss miss,
                                   const struct vet_ask *q, struct vet_answer *out)
 {
-    enum vet_verdict v = token_judge(conf, jwks_lock(jwks), (uint64_t)time(NULL), miss, q, out);
+    enum vet_verdict v = token_judge(conf, jwks_lock(jwks), wall_ms() / 1000, miss, q, out);
     jwks_unlock(jwks);
     return v;
 }

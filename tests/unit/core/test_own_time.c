@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The node's own time over a restart. */
+/* The node's own time over a restart, and the vote on the date. */
 #include <stdarg.h>
 #include <stddef.h>
 #include <setjmp.h>
 #include <stdint.h>
 #include <cmocka.h>
 
+#include "node/core/clock/date.h"
 #include "node/core/clock/own_time.h"
 #include "tests/store/mem.h"
 
@@ -24,17 +25,16 @@ static struct begun begin(struct store *s, const char *start, uint64_t mono_ms, 
     struct store_batch b;
     const struct store_batch *batches[1] = {&b};
     const struct own_time_machine m = {clock_ms, mono_ms, bytes_str(start)};
-    struct begun now;
     store_batch_init(&b);
     assert_int_equal(store_reader_new(&r, s), OK);
     assert_int_equal(store_read_begin(r), OK);
-    now.own_ms = own_time_begin(r, &b, &m, &now.ahead_ms);
+    const struct own_time_start now = own_time_begin(r, &b, &m);
     store_read_end(r);
     store_reader_free(r);
     store_mem_fail_next(s, e, e != OK);
     assert_int_equal(store_commit(s, batches, 1), e);
     store_batch_fini(&b);
-    return now;
+    return (struct begun){now.own_ms, now.machine_ahead_ms};
 }
 
 static void expect(struct begun b, uint64_t own_ms, int64_t ahead_ms)
@@ -62,9 +62,29 @@ static void a_machine_that_was_off(void **state)
     expect(begin(s, "one", 5000, began_ms, OK), began_ms, 0);
     expect(begin(s, "one", 5000, began_ms + DAY_MS, OK), began_ms, DAY_MS);
     expect(begin(s, "two", 100, began_ms + DAY_MS + 60000, OK), began_ms + 60000, DAY_MS);
-    expect(begin(s, "three", 100, 1000, OK), began_ms + 60000, 1000 - (int64_t)(began_ms + 60000));
-    expect(begin(s, "", 100, 2000, OK), began_ms + 61000, 1000 - (int64_t)(began_ms + 60000));
+    /* The node has not run, so nothing has confirmed that minute. */
+    expect(begin(s, "three", 100, 1000, OK), began_ms, 1000 - (int64_t)began_ms);
+    expect(begin(s, "", 100, 2000, OK), began_ms + 1000, 1000 - (int64_t)began_ms);
     store_close(s);
+}
+
+static void most_clocks_give_the_date(void **state)
+{
+    const int64_t clocks_ms[] = {DAY_MS, 5, -5};
+    const struct date_vote vote = date_elect(clocks_ms, 3, DAY_MS);
+    (void)state;
+    assert_int_equal(vote.ahead_ms, 5);
+    assert_true(vote.has_majority);
+    assert_false(date_elect(clocks_ms, 1, 0).has_majority);
+}
+
+static void of_two_clocks_the_steady_one_counts(void **state)
+{
+    const int64_t clocks_ms[] = {DAY_MS, 5};
+    (void)state;
+    assert_int_equal(date_elect(clocks_ms, 2, 0).ahead_ms, 5);
+    assert_int_equal(date_elect(clocks_ms, 2, DAY_MS).ahead_ms, DAY_MS);
+    assert_false(date_elect(clocks_ms, 2, 0).has_majority);
 }
 
 int main(void)
@@ -72,6 +92,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_machine_that_goes_on),
         cmocka_unit_test(a_machine_that_was_off),
+        cmocka_unit_test(most_clocks_give_the_date),
+        cmocka_unit_test(of_two_clocks_the_steady_one_counts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

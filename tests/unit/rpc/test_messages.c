@@ -160,7 +160,7 @@ static void hello_out_of_bounds(void **state)
 static void resume_and_mark_round(void **state)
 {
     struct codec *c = *state;
-    struct rpc_resume m = {UINT64_MAX, 2, 1ull << 63, 4}, out;
+    struct rpc_resume m = {UINT64_MAX, 2, 1ull << 63, 4, 5, 6}, out;
     rpc_resume_put(&c->buf, &m);
     assert_true(rpc_resume_read(&out, whole(c), c->arena));
     assert_memory_equal(&m, &out, sizeof m);
