@@ -26,9 +26,11 @@ static struct msg *msg_dated(const struct history *h, struct msg *m, uint64_t po
                              struct history_date date)
 {
     const uint64_t origin = history_date_origin(date);
-    if (m->created_ms >= h->newest_ms && history_date_origin(history_date_of(position, m->origin)) == origin)
+    const uint64_t now_ms = h->session->shard->wall_ms;
+    const uint64_t floor_ms = h->newest_ms < now_ms ? h->newest_ms : now_ms;
+    if (m->created_ms >= floor_ms && history_date_origin(history_date_of(position, m->origin)) == origin)
         return msg_ref(m);
-    const uint64_t created_ms = m->created_ms > h->newest_ms ? m->created_ms : h->newest_ms;
+    const uint64_t created_ms = m->created_ms > floor_ms ? m->created_ms : floor_ms;
     const struct message_in view = msg_view(m, created_ms);
     struct msg *copy = m->shares_payload ? msg_new_sharing(m, msg_payload_owner(m)) : msg_new(&view, 0, 0);
     if (!copy)

@@ -224,6 +224,9 @@ static void positions_rise_though_the_clock_goes_back(void **state)
     crash();
     record(3, 3, 0);
     expect_page("3 ", AFTER(newest));
+    t.definition.bytes_max = info().bytes / 3;
+    pass(1000);
+    assert_int_equal(info().oldest_ms, 1000); /* the new message ages from its arrival */
 }
 
 /* Reads the messages between two times in pages of one, and compares them with those that have such times. */
