@@ -229,6 +229,11 @@ static void positions_rise_though_the_clock_goes_back(void **state)
     assert_int_equal(info().oldest_ms, 1000); /* the new message ages from its arrival */
 }
 
+static void clock_set(int64_t ahead_ms)
+{
+    own_time_begun(t.b->node, &(struct own_time_start){.own_ms = t.b->wall_ms, .machine_ahead_ms = ahead_ms});
+}
+
 /* Reads the messages between two times in pages of one, and compares them with those that have such times. */
 static void expect_between(const uint64_t *times_ms, unsigned n, uint64_t since_ms, uint64_t until_ms)
 {
@@ -254,7 +259,7 @@ static void reads_go_by_recorded_times_that_fall(void **state)
     for (unsigned i = 0; i < ALL; i++) {
         if (i % 60 == 0)
             crash();
-        own_time_ahead_set(t.b->node, clocks_ms[i / EACH]);
+        clock_set(clocks_ms[i / EACH]);
         times_ms[i] = own_time_clock(t.b->sh);
         record(i, i, 100);
     }
@@ -274,7 +279,7 @@ static void a_small_step_back_keeps_the_times_in_order(void **state)
     const uint64_t first_ms = t.b->wall_ms;
     (void)state;
     record(0, 0, 0);
-    own_time_ahead_set(t.b->node, -900);
+    clock_set(-900);
     record(1, 1, 0);
     expect_between((const uint64_t[]){first_ms, first_ms}, 2, first_ms, first_ms);
 }
@@ -284,7 +289,7 @@ static void a_date_takes_no_space(void **state)
     struct store_walk w = {.table = STORE_QUEUE};
     (void)state;
     record(0, 0, 0);
-    own_time_ahead_set(t.b->node, -3600000);
+    clock_set(-3600000);
     record(2, 2, 0);
     assert_int_equal(store_look_begin(&w.reader, t.b->store), OK);
     for (int i = 0; i < 2; i++) {
