@@ -7,7 +7,7 @@
  *
  * In half of the runs a disk is lost only while every group has three whole copies. There the cluster must
  * come through without an operator. In the others disks are lost at any time, and an operator recovers what a
- * node reports as lost. */
+ * node reports as lost. Every 13th run ends with a restore of all nodes. */
 
 enum { FAULTS_MS = 12000, HEAL_MS_MAX = 60000, HEAL_COMMITS_MAX = 100 };
 
@@ -221,30 +221,6 @@ static void restore(void)
     }
 }
 
-/* Takes a snapshot of one node after the other, and restores all. A power cut stands for the last snapshot.
- * As in restore(), each old disk must be known as outdated to all newer ones. */
-static void restore_all(void)
-{
-    struct node *last = any_member();
-    if (is_one_disk_at_a_time || rest_redundant() || members_staying() != world.nodes_n)
-        return;
-    for (struct node *n = world.nodes; n < world.nodes + world.nodes_n; n++) {
-        if (n == last)
-            continue;
-        if (!may_back_up(n))
-            return;
-        snapshot_take(n, snapshot_kind());
-        world_run(500 + random_below(1500));
-        if (!is_backup_outdated(n))
-            return;
-    }
-    node_die(last, DEATH_POWER, duration_ms());
-    for (struct node *n = world.nodes; n < world.nodes + world.nodes_n; n++) {
-        if (n != last)
-            snapshot_restore(n, duration_ms());
-    }
-}
-
 static void member_add(void)
 {
     if (world.nodes_n == NODES_MAX || is_restore_pending())
@@ -375,6 +351,51 @@ static void syncs_delay(uint32_t ms)
         n->sync_ms = ms;
 }
 
+/* Takes a snapshot of one node after the other, and restores all. A power cut stands for the last snapshot,
+ * and for one whose node has stored nothing since. */
+static void restore_all(void)
+{
+    const struct node *last = any_member();
+    for (struct node *n = world.nodes; n < world.nodes + world.nodes_n; n++) {
+        snapshot_drop(n);
+        while (n->batch)
+            world_run(1);
+        if (n == last || !may_back_up(n))
+            continue;
+        snapshot_take(n, snapshot_kind());
+        world_run(2000 + random_below(1000));
+        for (struct node *other = world.nodes; other < world.nodes + world.nodes_n; other++) {
+            if (other->raft) /* a node without copies has no other reason to store what it has heard */
+                other->raft->is_dirty = true;
+        }
+        world_run(300);
+        if (!is_backup_outdated(n))
+            snapshot_drop(n);
+    }
+    for (struct node *n = world.nodes; n < world.nodes + world.nodes_n; n++) {
+        if (n->snapshot.disk)
+            snapshot_restore(n, duration_ms());
+        else
+            node_die(n, DEATH_POWER, duration_ms());
+    }
+}
+
+/* Only snapshots with memory may need an operator. */
+static void restore_all_run(void)
+{
+    static void (*const meanwhile[])(void) = {power_cut, stall, partition, one_way};
+    restore_all();
+    for (int i = 0; i < 4; i++) {
+        world_run(random_below(3000));
+        meanwhile[random_below(array_len(meanwhile))]();
+    }
+    heal(NULL);
+    is_one_disk_at_a_time = false;
+    if (snapshot_kind() == SNAPSHOT_WITH_MEMORY)
+        world_await(attended, HEAL_MS_MAX);
+    rest_verify();
+}
+
 void faults_run(uint64_t seed, uint32_t nodes)
 {
     world_vary(seed, nodes);
@@ -390,8 +411,6 @@ void faults_run(uint64_t seed, uint32_t nodes)
             }
         }
     }
-    if (enabled >> array_len(kinds) & 1)
-        restore_all();
     struct node *down = victim();
     node_die(down, DEATH_POWER, UINT64_MAX);
     heal(down);
@@ -400,4 +419,6 @@ void faults_run(uint64_t seed, uint32_t nodes)
     heal(NULL);
     world_await(attended, HEAL_MS_MAX);
     rest_verify();
+    if (seed % 13 == 0)
+        restore_all_run();
 }
