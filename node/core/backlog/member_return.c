@@ -9,6 +9,7 @@
 #include "node/core/backlog/member_i.h"
 #include "node/core/backlog/ticket.h"
 #include "node/core/deliver.h"
+#include "node/core/partition/tunnel/tunnel_out.h"
 
 /* A worker that has acknowledged nothing for two ack_timeouts and this time has lost all its jobs to others.
  */
@@ -141,6 +142,11 @@ void members_end(struct session *s, struct conn *c)
     }
 }
 
+static bool job_is_sent(const struct session *s, uint64_t seq)
+{
+    return seq < s->q->sent && !(s->conn->is_tunnel && tunnel_delays(tunnel_of(s->conn), seq));
+}
+
 /* is_sent: only those count that the worker has been sent. */
 static bool holds_jobs(const struct group_member *m, bool is_sent)
 {
@@ -148,7 +154,7 @@ static bool holds_jobs(const struct group_member *m, bool is_sent)
     for (uint64_t seq = q ? sendq_low(q) : 0; q && seq < q->win.end; seq++) {
         const struct slot *slot = ring_at(&q->win, seq);
         if (slot->is_job && slot->ids.job.member == m->number && slot->state != SLOT_DONE &&
-            (!is_sent || seq < q->sent))
+            (!is_sent || job_is_sent(m->session, seq)))
             return true;
     }
     return false;

@@ -17,9 +17,9 @@ covey_series(mixed_imports 20 sim_partitions ${mixed} --imports --seeds)
 covey_long_series(mixed_mirrors 20 sim_partitions ${mixed} --mirrors --seeds)
 covey_long_series(twenty_partitions 8 sim_partitions ${mixed} --nodes 20 --partitions 16 --seeds)
 
-# These seeds have had a late change of a backlog's leader, or a worker that stops reading.
+# These seeds have had a late change of a backlog's leader, a worker that stops reading, or jobs behind a transfer.
 set(short_blobs --blobs --nodes 3 --seconds 2)
-foreach(seed 434 1094 2283)
+foreach(seed 434 1094 2283 8289)
   add_test(NAME sim/blobs_${seed} COMMAND sim_partitions ${short_blobs} --from ${seed})
   set_tests_properties(sim/blobs_${seed} PROPERTIES LABELS sim TIMEOUT 600)
 endforeach()

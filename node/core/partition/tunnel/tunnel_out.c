@@ -92,6 +92,12 @@ void tunnel_share(struct tunnel *t, struct msg *m, uint32_t packet_n, unsigned q
     all->has_turn = false;
 }
 
+bool tunnel_delays(const struct tunnel *t, uint64_t seq)
+{
+    return t->payloads && t->payloads->listed_bytes && t->credit > 0 &&
+           seq > container_of(t->payloads->publishes.next, struct shared_publish, link)->passed_before;
+}
+
 /* Moves the first n bytes of the output into the end of a message. */
 static void out_move(struct tunnel *t, uint64_t n, uint8_t *message_end)
 {

@@ -34,6 +34,10 @@ bool tunnel_shares(const struct tunnel *t, uint32_t payload_n);
 /* The output now ends with a PUBLISH of packet_n bytes, which has such a payload. */
 void tunnel_share(struct tunnel *t, struct msg *m, uint32_t packet_n, unsigned qos);
 
+/* Whether the sent message with this number of the queue still waits for a transfer, and not for its client.
+ */
+bool tunnel_delays(const struct tunnel *t, uint64_t seq);
+
 /* Sends the output. False: its rest waits for a transfer, which will make the connection dirty. */
 bool tunnel_out_send(struct tunnel *t);
 /* Sends the last output, and MESSAGE_CLOSE. */
