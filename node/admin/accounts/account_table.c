@@ -8,6 +8,8 @@
 #include <sodium.h>
 #include <stdlib.h>
 
+enum { SUM_BYTES = ACCOUNT_DIGEST_N / 2 };
+
 static const char *const kind_names[ACCOUNT_KINDS] = {"user", "key", "rule", "connector", "action", "source"};
 static const char *const prefixes[ACCOUNT_KINDS] = {"http/user/",       "http/key/",     "rules/rule/",
                                                     "rules/connector/", "rules/action/", "rules/source/"};
@@ -25,6 +27,7 @@ void account_table_init(struct account_table *t)
     }
     t->users = json_incref(t->all[ACCOUNT_USER]);
     t->saved[0] = 0;
+    memset(t->gone_sum, 0, sizeof t->gone_sum);
 }
 
 void account_table_fini(struct account_table *t)
@@ -134,6 +137,21 @@ static char *sorted_text(const json_t *record)
     return text;
 }
 
+/* The digest is the sum of these hashes, so it does not depend on their order. */
+static const uint8_t *record_hash(uint8_t out[SUM_BYTES], enum account_kind kind, const char *name,
+                                  const json_t *record)
+{
+    crypto_generichash_state st;
+    char *text = sorted_text(record);
+    crypto_generichash_init(&st, NULL, 0, SUM_BYTES);
+    crypto_generichash_update(&st, (const uint8_t *)kind_names[kind], strlen(kind_names[kind]) + 1);
+    crypto_generichash_update(&st, (const uint8_t *)name, strlen(name) + 1);
+    crypto_generichash_update(&st, (const uint8_t *)text, strlen(text));
+    crypto_generichash_final(&st, out, SUM_BYTES);
+    free(text);
+    return out;
+}
+
 static int int_compare(int64_t a, int64_t b)
 {
     return (a > b) - (a < b);
@@ -177,6 +195,12 @@ void account_table_put(struct account_table *t, enum account_kind kind, const ch
                        struct account_version v)
 {
     bool is_gone = account_is_gone(v.record);
+    uint8_t hash[SUM_BYTES];
+    const json_t *tombstone = json_object_get(t->gone[kind], name);
+    if (tombstone)
+        sodium_sub(t->gone_sum, record_hash(hash, kind, name, tombstone), sizeof hash);
+    if (is_gone)
+        sodium_add(t->gone_sum, record_hash(hash, kind, name, v.record), sizeof hash);
     if (v.lineage)
         json_put(t->lineages[kind], name, v.lineage);
     else
@@ -347,55 +371,26 @@ struct account_version account_item_version(const json_t *item)
                                     merge_lineage_from_json(lineage, &room).n ? lineage : NULL};
 }
 
-static void each(const struct account_table *t,
-                 void (*fn)(void *arg, enum account_kind kind, const char *name, struct account_version v),
-                 void *arg)
+void account_table_items(const struct account_table *t, json_t *out)
 {
     const char *name;
     json_t *record;
-    for (int k = 0; k < ACCOUNT_KINDS; k++) {
+    for (enum account_kind k = 0; k < ACCOUNT_KINDS; k++) {
         json_object_foreach (t->all[k], name, record)
-            fn(arg, (enum account_kind)k, name,
-               (struct account_version){record, json_object_get(t->lineages[k], name)});
+            json_push(out, account_item(k, name, account_table_version(t, k, name)));
         json_object_foreach (t->gone[k], name, record)
-            fn(arg, (enum account_kind)k, name,
-               (struct account_version){record, json_object_get(t->lineages[k], name)});
+            json_push(out, account_item(k, name, account_table_version(t, k, name)));
     }
-}
-
-static void item_push(void *arg, enum account_kind kind, const char *name, struct account_version v)
-{
-    json_push(arg, account_item(kind, name, v));
-}
-
-void account_table_items(const struct account_table *t, json_t *out)
-{
-    each(t, item_push, out);
-}
-
-struct digest {
-    uint8_t sum[ACCOUNT_DIGEST_N / 2];
-};
-
-/* Sums do not depend on the order, which a table does not have. */
-static void digest_add(void *arg, enum account_kind kind, const char *name, struct account_version v)
-{
-    struct digest *d = arg;
-    uint8_t hash[sizeof d->sum];
-    crypto_generichash_state st;
-    char *text = sorted_text(v.record);
-    crypto_generichash_init(&st, NULL, 0, sizeof hash);
-    crypto_generichash_update(&st, (const uint8_t *)kind_names[kind], strlen(kind_names[kind]) + 1);
-    crypto_generichash_update(&st, (const uint8_t *)name, strlen(name) + 1);
-    crypto_generichash_update(&st, (const uint8_t *)text, strlen(text));
-    crypto_generichash_final(&st, hash, sizeof hash);
-    sodium_add(d->sum, hash, sizeof hash);
-    free(text);
 }
 
 void account_table_digest(const struct account_table *t, char out[ACCOUNT_DIGEST_N])
 {
-    struct digest d = {{0}};
-    each(t, digest_add, &d);
-    sodium_bin2hex(out, ACCOUNT_DIGEST_N, d.sum, sizeof d.sum);
+    uint8_t sum[SUM_BYTES], hash[SUM_BYTES];
+    const char *name;
+    json_t *record;
+    memcpy(sum, t->gone_sum, sizeof sum);
+    for (enum account_kind k = 0; k < ACCOUNT_KINDS; k++)
+        json_object_foreach (t->all[k], name, record)
+            sodium_add(sum, record_hash(hash, k, name, record), sizeof sum);
+    sodium_bin2hex(out, ACCOUNT_DIGEST_N, sum, sizeof sum);
 }

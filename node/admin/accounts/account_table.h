@@ -43,11 +43,12 @@ enum account_kind {
 enum { ACCOUNT_NAME_MAX = 64, ACCOUNT_TOMBSTONES_MAX = 10000 /* of each kind */, ACCOUNT_DIGEST_N = 33 };
 
 struct account_table {
-    json_t *all[ACCOUNT_KINDS];       /* name -> record */
-    json_t *gone[ACCOUNT_KINDS];      /* name -> tombstone */
-    json_t *lineages[ACCOUNT_KINDS];  /* name -> lineage of the record or tombstone, if it has one */
-    json_t *users;                    /* all users, with the one who was taken back */
-    char saved[ACCOUNT_NAME_MAX + 1]; /* that one's name; "": there is an administrator without that */
+    json_t *all[ACCOUNT_KINDS];             /* name -> record */
+    json_t *gone[ACCOUNT_KINDS];            /* name -> tombstone */
+    json_t *lineages[ACCOUNT_KINDS];        /* name -> lineage of the record or tombstone, if it has one */
+    json_t *users;                          /* all users, with the one who was taken back */
+    char saved[ACCOUNT_NAME_MAX + 1];       /* that one's name; "": there is an administrator without that */
+    uint8_t gone_sum[ACCOUNT_DIGEST_N / 2]; /* the tombstones' part of the digest */
 };
 void account_table_init(struct account_table *t);
 void account_table_fini(struct account_table *t);

@@ -309,6 +309,15 @@ static void digests_tell_tables_apart(void **state)
     assert_string_not_equal(one, two);
     assert_string_not_equal(one, gone);
     assert_string_not_equal(two, gone);
+    /* A tombstone that is replaced or forgotten leaves nothing in the digest. */
+    merged(&t, "bob", account_tombstone(7, 1));
+    account_table_digest(&t, two);
+    assert_string_not_equal(two, gone);
+    merged(&t, "bob", user(8, 1, "a"));
+    merged(&t, "bob", account_tombstone(9, 1));
+    account_table_put(&t, ACCOUNT_USER, "bob", (struct account_version){0});
+    account_table_digest(&t, gone);
+    assert_string_equal(one, gone);
     account_table_fini(&t);
 }
 
