@@ -90,6 +90,8 @@ static enum err file_open(struct lmdb_store *s)
             return open_failed(s, e, lmdb_strerror(s->rc));
     } else if (e != OK) {
         return open_failed(s, e, why);
+    } else if ((e = lmdb_nocow_convert(s, info.data_bytes)) != OK) {
+        return open_failed(s, e, mdb_strerror(s->rc));
     }
     e = lmdb_env_up(s);
     if (e == ERR_VERSION)

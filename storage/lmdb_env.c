@@ -12,7 +12,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-enum { READERS_MAX = 1000, LOCK_FILE_BYTES = 64 * 1024 };
+enum { READERS_MAX = 1000 };
 #define MAP_BYTES_DEFAULT ((uint64_t)64 << 30)
 #define MAP_BYTES_MIN     ((uint64_t)1 << 20)
 
@@ -38,24 +38,6 @@ static char *path_with(const char *path, const char *suffix)
     return out;
 }
 
-/* LMDB makes its lock file by ftruncate and writes it through a map: on a full disk that is a SIGBUS. So its
- * bytes are written here before, where a full disk is an error. */
-static int lock_file_fill(const char *path)
-{
-    char *name = path_with(path, "-lock");
-    int fd = open(name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    free(name);
-    if (fd < 0)
-        return errno;
-    uint8_t *zeros = mem_zalloc(LOCK_FILE_BYTES);
-    errno = 0;
-    ssize_t n = pwrite(fd, zeros, LOCK_FILE_BYTES, 0);
-    int rc = n == LOCK_FILE_BYTES ? 0 : errno ? errno : ENOSPC;
-    free(zeros);
-    close(fd);
-    return rc;
-}
-
 static int env_open_once(struct lmdb_store *s, const char *path, unsigned flags, size_t map_bytes)
 {
     int rc = mdb_env_create(&s->env);
@@ -66,7 +48,7 @@ static int env_open_once(struct lmdb_store *s, const char *path, unsigned flags,
     mdb_env_set_mapsize(s->env, map_bytes);
     mdb_env_set_userctx(s->env, s);
     mdb_env_set_assert(s->env, lmdb_on_assert);
-    rc = mdb_env_open(s->env, path, MDB_NOSUBDIR | MDB_NOTLS | flags, 0600);
+    rc = lmdb_open_with_lock_table(s->env, path, MDB_NOSUBDIR | MDB_NOTLS | flags);
     if (rc) {
         mdb_env_close(s->env);
         s->env = NULL;
@@ -77,15 +59,12 @@ static int env_open_once(struct lmdb_store *s, const char *path, unsigned flags,
 /* Reserves the address space, less and less of it until there is enough. */
 static int env_open(struct lmdb_store *s, const char *path, unsigned flags)
 {
-    int rc = lock_file_fill(path);
-    if (rc)
-        return rc;
     size_t map_bytes = s->map_bytes_max ? s->map_bytes_max : MAP_BYTES_DEFAULT;
     map_bytes &= ~(size_t)(sysconf(_SC_PAGESIZE) - 1);
     if (map_bytes < MAP_BYTES_MIN)
         map_bytes = MAP_BYTES_MIN;
     for (;; map_bytes /= 2) {
-        rc = env_open_once(s, path, flags, map_bytes);
+        const int rc = env_open_once(s, path, flags, map_bytes);
         if ((rc != ENOMEM && rc != EINVAL) || map_bytes / 2 < MAP_BYTES_MIN)
             return rc;
     }
@@ -116,6 +95,10 @@ int lmdb_format_put(struct lmdb_store *s, MDB_txn *txn, uint32_t number)
 
 static enum err file_fill(struct lmdb_store *s, const char *path)
 {
+    const int fd = lmdb_nocow_create(path);
+    if (fd < 0)
+        return lmdb_fail(s, errno);
+    close(fd);
     int rc = env_open(s, path, 0);
     if (rc)
         return lmdb_fail(s, rc);

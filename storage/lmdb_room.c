@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "storage/lmdb_store.h"
 
+#include "storage/headroom.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/resource.h>
@@ -24,6 +26,11 @@ enum { STEP_BYTES = 1 << 20, ALLOC_BYTES = 2 * STEP_BYTES, HOLE_BYTES = 16 * STE
 enum { SURPLUS_BYTES = 32 * STEP_BYTES };
 /* Room is reserved only while so much more is left. */
 enum { AMPLE_BYTES = 128 * STEP_BYTES };
+enum {
+    HEADROOM_BYTES_MIN = 8 * STEP_BYTES,
+    HEADROOM_BYTES_MAX = 64 * STEP_BYTES,
+    HEADROOM_DISK_BYTES_MIN = 200 * STEP_BYTES
+};
 enum { RESERVE_SHARE = 16, RESERVE_PAGES_MIN = 48, RESERVE_PAGES_MAX = 256 };
 
 static uint64_t min_u64(uint64_t a, uint64_t b)
@@ -79,9 +86,24 @@ static void blocks_allocate(struct lmdb_store *s, int fd, uint64_t used, uint64_
     s->is_disk_tight = is_full(rc) || need > most;
 }
 
+static uint64_t headroom_bytes(const struct lmdb_store *s, uint64_t used)
+{
+    return s->keeps_headroom ? min_u64(HEADROOM_BYTES_MIN + used / RESERVE_SHARE, HEADROOM_BYTES_MAX) : 0;
+}
+
+static void headroom_allocate(struct lmdb_store *s, int fd, uint64_t used, uint64_t most)
+{
+    const uint64_t want = min_u64(step_up(used + headroom_bytes(s, used)), most);
+    if (s->keeps_headroom && !s->is_disk_tight && want > s->alloc_bytes)
+        blocks_take(s, fd, want, false);
+}
+
 static void blocks_release(struct lmdb_store *s, int fd, uint64_t used)
 {
-    uint64_t keep = step_up(used + ALLOC_BYTES + s->reserved_bytes);
+    /* A journal that a crash has left needs the blocks that were reserved for it. */
+    if (!s->reserved_bytes && atomic_load(&s->base.counts[STORE_JOURNAL]))
+        return;
+    uint64_t keep = step_up(used + ALLOC_BYTES + s->reserved_bytes + headroom_bytes(s, used));
     if (s->alloc_end <= keep + (s->is_disk_tight ? 0 : SURPLUS_BYTES))
         return;
     if (fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)keep, (off_t)(s->alloc_end - keep)) <
@@ -119,6 +141,7 @@ void lmdb_room_make(struct lmdb_store *s, uint64_t bytes)
     uint64_t used = used_bytes(s, &fd), most = file_bytes_most(s);
     atomic_store(&s->base.end_bytes, used);
     blocks_allocate(s, fd, used, bytes, most);
+    headroom_allocate(s, fd, used, most);
     length_extend(s, fd, used, bytes, most);
     atomic_store_explicit(&s->room_bytes,
                           s->is_disk_tight ? min_u64(s->alloc_bytes, s->map_bytes) : s->map_bytes,
@@ -178,9 +201,25 @@ void lmdb_room_begin(struct lmdb_store *s)
     int fd;
     mdb_env_get_fd(s->env, &fd);
     atomic_store(&s->file_bytes, 0);
+    if (fstat(fd, &st) != 0)
+        st = (struct stat){0};
+    s->alloc_end = (uint64_t)st.st_size; /* there may be blocks anywhere */
     s->alloc_bytes = 0;
-    s->alloc_end = fstat(fd, &st) == 0 ? (uint64_t)st.st_size : 0; /* there may be blocks anywhere */
-    lmdb_room_release(s);
+    lmdb_room_make(s, 0);
+    if (!s->is_disk_tight)
+        return;
+    /* A full XFS refuses fallocate() also for the blocks that the file has already. */
+    s->alloc_bytes = min_u64((uint64_t)st.st_blocks * 512 / STEP_BYTES * STEP_BYTES,
+                             min_u64(s->alloc_end, file_bytes_most(s)));
+    lmdb_room_make(s, 0);
+}
+
+void store_lmdb_keep_headroom(struct store *base)
+{
+    struct lmdb_store *s = lmdb_store_of(base);
+    struct statvfs disk;
+    s->keeps_headroom =
+        statvfs(s->dir, &disk) == 0 && (uint64_t)disk.f_blocks * disk.f_frsize >= HEADROOM_DISK_BYTES_MIN;
 }
 
 uint64_t lmdb_room_max(const struct lmdb_store *s)

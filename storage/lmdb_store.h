@@ -50,6 +50,7 @@ struct lmdb_store {
     uint64_t alloc_bytes;        /* so much of the file has blocks on the disk */
     uint64_t alloc_end;          /* behind this there are none */
     uint64_t reserved_bytes;     /* kept behind the last page in use; see lmdb_reserve() */
+    bool keeps_headroom;         /* see store_lmdb_keep_headroom() */
     bool is_disk_tight;          /* no more blocks could be had for the file */
     _Atomic uint64_t data_bytes; /* in pages of tables */
     _Atomic uint64_t room_bytes; /* so many may be, as far as is known */
@@ -132,6 +133,14 @@ bool lmdb_folder_sync(const char *dir);
 /* Locks the folder until *fd is closed, which is the caller's also after a failure. Returns false with errno;
  * EWOULDBLOCK: another process has the lock. */
 bool lmdb_folder_lock(const char *dir, int *fd);
+
+/* lmdb_lock_table.c: mdb_env_open() of a file that exists, with a lock table that needs no free block. */
+int lmdb_open_with_lock_table(MDB_env *env, const char *path, unsigned flags);
+
+/* lmdb_nocow.c: creates a file that btrfs overwrites in place. Returns its descriptor, or -1 with errno. */
+int lmdb_nocow_create(const char *path);
+/* Before the environment is up: replaces the files that btrfs copies on write, if the disk has room. */
+enum err lmdb_nocow_convert(struct lmdb_store *s, uint64_t data_bytes);
 
 /* lmdb_guard.c */
 enum {

@@ -78,7 +78,7 @@ static int slot_write(int fd, unsigned slot, const struct lmdb_checkpoint *c)
 static enum err file_new(struct lmdb_store *s, int *fd)
 {
     static const struct lmdb_checkpoint empty;
-    *fd = open(s->checkpoint, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    *fd = lmdb_nocow_create(s->checkpoint);
     if (*fd < 0)
         return lmdb_fail(s, errno);
     int rc = 0;

@@ -2,6 +2,7 @@
 #include "cluster/raft/io/volume.h"
 
 #include "proto/base/check.h"
+#include "storage/headroom.h"
 #include "storage/walk.h"
 #include "storage/pieces.h"
 #include "proto/base/clock.h"
@@ -53,8 +54,10 @@ enum err volume_open(struct volume **out, const struct volume_conf *conf)
     v->conf = *conf;
     v->done_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     enum err e = v->done_fd < 0 ? ERR_LIMIT : store_open_lmdb(&v->store, &store);
-    if (e == OK)
+    if (e == OK) {
+        store_lmdb_keep_headroom(v->store);
         e = writer_new(&v->writer, v->store, &store);
+    }
     if (e != OK) {
         volume_close(v);
         return e;
