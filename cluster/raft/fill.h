@@ -11,7 +11,11 @@
  *
  * A leader fills one copy for each peer at a time. It sends a burst of up to eight pieces when the burst
  * before is on the receiver's disk, and waits as long as that one took, which leaves half of the time to
- * other commits. Bursts shrink when they take a tick longer than a single piece. */
+ * other commits. Bursts shrink when they take a tick longer than a single piece.
+ *
+ * A receiver deletes a fill that does not fit, and refuses the next ones for a growing pause. The pause ends
+ * early when its store may hold more, or the leader's holds less. After a refusal the first piece is empty.
+ */
 
 #include "cluster/raft/state.h"
 

@@ -23,6 +23,11 @@ static bool is_needed(const struct group *g, uint64_t id)
            consensus_match(g->consensus, id) < g->log.base;
 }
 
+static void begin_log(const struct multiraft *m, const struct fill *f)
+{
+    LOG(m->conf.log, LOG_INFO, "raft fill_begun group=%u to=%016" PRIx64, f->group, f->to);
+}
+
 static void begin(struct multiraft *m, struct peer *p)
 {
     while (p->fills_wanted && !p->fill.id) {
@@ -30,20 +35,24 @@ static void begin(struct multiraft *m, struct peer *p)
         p->fills_wanted &= p->fills_wanted - 1;
         if (!is_needed(g, p->disk.id) || !p->status.has_room || g->damage.is_found)
             continue;
-        LOG(m->conf.log, LOG_INFO, "raft fill_begun group=%u to=%016" PRIx64, g->number, p->disk.id);
         p->fill = (struct fill){.id = multiraft_random(m),
                                 .group = g->number,
                                 .epoch = g->lead.epoch,
                                 .to = p->disk.id,
                                 .burst = 1,
+                                .is_offer = p->fills_refused >> g->number & 1,
                                 .logged = g->applied_synced};
+        if (!p->fill.is_offer)
+            begin_log(m, &p->fill);
     }
 }
 
 static void end(struct multiraft *m, struct peer *p, const char *result)
 {
-    LOG(m->conf.log, LOG_INFO, "raft fill_ended group=%u to=%016" PRIx64 " pieces=%" PRIu64 " result=\"%s\"",
-        p->fill.group, p->fill.to, p->fill.pieces, result);
+    if (!p->fill.is_offer)
+        LOG(m->conf.log, LOG_INFO,
+            "raft fill_ended group=%u to=%016" PRIx64 " pieces=%" PRIu64 " result=\"%s\"", p->fill.group,
+            p->fill.to, p->fill.pieces, result);
     p->fills_wanted &= ~(1ull << p->fill.group);
     p->fill.id = 0;
 }
@@ -96,12 +105,13 @@ static bool piece_send(struct group *g, struct fill *f)
 {
     struct buffer *ops = &g->m->scratch;
     ops->n = 0;
-    if ((!f->are_rows_sent && !rows_add(g, f, ops)) || !entries_add(g, f, ops))
+    if (!f->is_offer && ((!f->are_rows_sent && !rows_add(g, f, ops)) || !entries_add(g, f, ops)))
         return false;
     uint8_t config[CONFIG_BYTES_MAX];
     RaftPiece piece = RAFT_PIECE__INIT;
     piece.fill = f->id;
     piece.number = f->pieces++;
+    piece.store_bytes = g->m->used_bytes;
     piece.ops = wire_data(buffer_bytes(ops));
     if (f->is_last_sent) {
         piece.last_index = f->logged;
@@ -178,6 +188,12 @@ void fill_on_result(struct multiraft *m, struct peer *p, const RaftPieceResult *
     if (!f->id || f->id != result->fill || !f->unanswered)
         return;
     f->unanswered--;
+    const uint64_t bit = 1ull << f->group;
+    p->fills_refused = result->is_refused ? p->fills_refused | bit : p->fills_refused & ~bit;
+    if (f->is_offer && !result->is_refused) {
+        f->is_offer = false;
+        begin_log(m, f);
+    }
     if (result->is_refused)
         end(m, p, "refused");
     else if (f->unanswered)

@@ -33,3 +33,12 @@ bool log_may_cut_more(const struct group *g, uint64_t index)
     return index - g->log.base < CUT_ENTRIES_MAX &&
            bytes < (uint64_t)CUT_WINDOWS_MAX * g->m->conf.window_bytes;
 }
+
+void multiraft_raise_sizes(struct multiraft *m, const struct multiraft_conf *conf)
+{
+    if (conf->window_bytes <= m->conf.window_bytes && conf->log_bytes <= m->conf.log_bytes)
+        return;
+    m->conf.window_bytes = conf->window_bytes;
+    m->conf.log_bytes = conf->log_bytes;
+    m->conf.piece_bytes = conf->piece_bytes;
+}

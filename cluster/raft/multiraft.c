@@ -222,6 +222,8 @@ void multiraft_set_room(struct multiraft *m, bool has_room)
 /* With more than half of the store, the logs would be larger than the rows, and a fill would be cheaper. */
 void multiraft_set_usage(struct multiraft *m, uint64_t used_bytes, uint64_t free_bytes)
 {
+    m->used_bytes = used_bytes;
+    m->free_bytes = free_bytes;
     m->long_logs_bytes = used_bytes / 2 < free_bytes / 4 ? used_bytes / 2 : free_bytes / 4;
 }
 

@@ -114,8 +114,10 @@ void multiraft_set_room(struct multiraft *m, bool has_room);
 /* Whether a fill does not fit the store. Each attempt is deleted, so the store has room between them. */
 bool multiraft_fill_overflows(const struct multiraft *m);
 /* The bytes that the store holds, and those that it may still take. They decide how far logs grow beyond
- * log_bytes. Both are 0 at the start. */
+ * log_bytes, and when a fill that did not fit is tried again. Both are 0 at the start. */
 void multiraft_set_usage(struct multiraft *m, uint64_t used_bytes, uint64_t free_bytes);
+/* Raises window_bytes, log_bytes and piece_bytes to those of `conf`, if its window or log is larger. */
+void multiraft_raise_sizes(struct multiraft *m, const struct multiraft_conf *conf);
 /* A reader of the group's rows has met damage, or a read error. The copy is compared with its peers. */
 void multiraft_on_damage(struct multiraft *m, uint32_t group);
 

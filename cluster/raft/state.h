@@ -61,7 +61,8 @@ struct fill {
     uint64_t to;     /* the receiver's Raft id */
     uint64_t pieces; /* sent so far */
     uint64_t
-        logged; /* the entries up to this index are sent, or were applied before the first row was read */
+        logged;    /* the entries up to this index are sent, or were applied before the first row was read */
+    bool is_offer; /* until the receiver has taken the first piece, which is empty */
     bool are_rows_sent, is_last_sent;
     enum store_table table; /* the next row to send is at or behind this table and key */
     uint8_t key[STORE_KEY_MAX];
@@ -87,6 +88,7 @@ struct peer {
     bool is_status_due;
     uint64_t status_sent_ms;
     uint64_t fills_wanted;                      /* a bit for each group */
+    uint64_t fills_refused;                     /* the groups whose last fill it has refused */
     uint64_t fill_epochs[MULTIRAFT_GROUPS_MAX]; /* the last leadership in which it has needed a fill */
     struct fill fill;
     /* For each group: the entries up to `index` are in the link, or have arrived. */
@@ -132,6 +134,15 @@ struct lead {
 struct staging {
     uint32_t copy; /* 0: none */
     uint64_t fill, pieces, heard_ms;
+    int64_t slack; /* at the last piece: what this store may hold, less what the sender's holds */
+};
+
+/* Fills of a copy that did not fit the store. */
+struct fill_overflow {
+    uint64_t since_ms; /* 0: there are none */
+    uint64_t heard_ms; /* when a leader last wanted to fill it, or could not for the full store */
+    uint64_t retry_ms; /* the next fill is taken at this time, or with clearly more slack */
+    int64_t slack;
 };
 
 /* What is known of damage to the rows of a copy. */
@@ -202,7 +213,7 @@ struct group {
     uint32_t delay_ms; /* of the commits of its quickest majority, see fitness.h; 0 without a majority */
     struct lead lead;
     struct staging staging;
-    uint64_t fill_overflow_ms; /* when a fill that did not fit the store was last tried; 0: none is */
+    struct fill_overflow overflow;
     struct damage damage;
     struct repair repair;
     uint64_t cut_to;       /* an applied entry is damaged, so the log is cut up to here */
@@ -231,6 +242,7 @@ struct multiraft {
     uint64_t unreadable_since_ms, unreadable_ms; /* the first and the last of a run of read errors; 0: none */
     uint64_t resume_ms;
     enum multiraft_mode mode;
+    uint64_t used_bytes, free_bytes; /* see multiraft_set_usage() */
     bool has_room, has_members;
     uint64_t
         long_logs_bytes; /* what the logs of all groups may take, where that is more than log_bytes each */

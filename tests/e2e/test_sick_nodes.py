@@ -2,6 +2,7 @@
 """One node of three is full, slow, cut off or has a wrong clock. Clients of the others go on, and `covey ctl health` says what it is."""
 import os
 import pathlib
+import re
 import time
 import urllib.error
 import urllib.request
@@ -139,14 +140,13 @@ class Disks(SickCase):
         for number in range(100):
             publisher.publish("big", b"%-100000d" % number, qos=1)
         nodes[2].start()
-        until(lambda: nodes[2].log().count("raft room_again") >= 3, 60, nodes.log)
-        self.await_health(nodes, 1, "covey@n3: store_full: ")
-        attempts = nodes[2].log().count("raft room_again")
+        self.await_health(nodes, 1, "covey@n3: store_full: The replica of a partition does not fit")
 
-        def has_tried_again() -> bool:
+        def pauses_long() -> bool:
             self.assertIn("store_full", nodes[2].ask("alarms", "list"))
-            return bool(nodes[2].log().count("raft room_again") >= attempts + 3)
-        until(has_tried_again, 60, nodes.log)
+            return any(int(ms) >= 2000 for ms in re.findall(r"fill_too_large .* pause_ms=(\d+)", nodes[2].log()))
+        until(pauses_long, 60, nodes.log)
+        self.assertLess(nodes[2].log().count("fill_too_large"), 25)
         self.connected(nodes[0], "away", timeout=40)        # a clean start deletes the queue
         self.await_health(nodes, 0)
 

@@ -153,6 +153,9 @@ static void room_update(struct host *h, uint64_t now_ms)
     if (now_ms >= h->capacity_due_ms) {
         h->capacity = volume_capacity(h->volume);
         h->capacity_due_ms = now_ms + CAPACITY_INTERVAL_MS;
+        struct multiraft_conf sizes = h->conf.raft; /* a start on a full disk has made them small */
+        sizes_fit(&sizes, h->capacity);
+        multiraft_raise_sizes(h->node, &sizes);
     }
     const uint64_t capacity = h->capacity, used = volume_used(h->volume);
     /* A store that was full has room again only with some to spare, so that it does not flap. */
@@ -170,9 +173,14 @@ void host_usage(const struct host *h, uint64_t *used, uint64_t *usable, bool *is
 {
     *used = h->volume ? volume_used(h->volume) : 0;
     *usable = h->capacity - reserve_bytes(h->capacity);
-    *is_full = h->is_full || (h->node && multiraft_fill_overflows(h->node));
+    *is_full = h->is_full;
     if (h->volume)
         volume_commits(h->volume, commits);
+}
+
+bool host_fill_overflows(const struct host *h)
+{
+    return h->node && multiraft_fill_overflows(h->node);
 }
 
 /* ---- the node's life ---- */

@@ -47,8 +47,9 @@ const struct alarm_help health_alarms[] = {
             "store_nearly_full",
             LEVEL_WARNING,
             "The node's own store, or its store of replicated sessions, uses 90 % of the space that the disk "
-            "or storage.map_size allows.",
-            "Run `covey ctl storage`. Enlarge the disk, raise storage.map_size and restart, or delete "
+            "or storage.map_size allows. Or the disk has less than 1 MB free, or no inode.",
+            "Run `covey ctl storage`. Enlarge the disk or free some space on it, raise storage.map_size and "
+            "restart, or delete "
             "retained messages and abandoned sessions.",
         },
     [ALARM_STORE_FULL] =
@@ -56,7 +57,8 @@ const struct alarm_help health_alarms[] = {
             "Disk and process",
             "store_full",
             LEVEL_CRITICAL,
-            "The store of replicated sessions has no room. Other nodes lead in this node's place, and "
+            "The store of replicated sessions has no room, or too little for a replica that it lacks. Other "
+            "nodes lead in this node's place, and "
             "/readyz answers 503. If most nodes are full, publishers wait.",
             "Enlarge the disk, or free some space on it: the node recovers by itself. Or raise "
             "storage.map_size, and restart the node.",

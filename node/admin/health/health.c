@@ -14,8 +14,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/statvfs.h>
 
-enum { NEARLY_PERCENT = 90 };
+enum { NEARLY_PERCENT = 90, DISK_FULL_BYTES = 1 << 20 };
 
 void health_add(struct health *h, struct health_finding f, const char *format, ...)
 {
@@ -32,14 +33,43 @@ static void not_ready(struct health *h, const char *why)
     health_add(h, (struct health_finding){.not_ready = why}, "%s", why);
 }
 
+static bool is_found(const struct health *h, const char *alarm)
+{
+    for (const struct health_finding *f = h->findings; f < h->findings + h->n; f++)
+        if (f->alarm && strcmp(f->alarm->name, alarm) == 0)
+            return true;
+    return false;
+}
+
 /* ---- stores ---- */
 
+static double megabytes(uint64_t bytes)
+{
+    return (double)bytes / (1 << 20);
+}
+
+static void disk_judge(struct health *h, const char *data_dir)
+{
+    const struct health_finding f = {.alarm = &health_alarms[ALARM_STORE_NEARLY_FULL]};
+    struct statvfs disk;
+    if (!data_dir || statvfs(data_dir, &disk) != 0)
+        return;
+    if (disk.f_blocks && (uint64_t)disk.f_bavail * disk.f_frsize < DISK_FULL_BYTES)
+        health_add(
+            h, f,
+            "The disk of the data directory is full. The stores have only the space that they hold already");
+    else if (disk.f_files && !disk.f_favail)
+        health_add(h, f,
+                   "The disk of the data directory has no free inodes, so the node cannot create files");
+}
+
+/* The store of the sessions may hold more than `max`, in its reserve. */
 static void room_judge(struct health *h, const char *store, uint64_t used, uint64_t max)
 {
-    if (max && used >= max / 100 * NEARLY_PERCENT)
-        health_add(h, (struct health_finding){.alarm = &health_alarms[ALARM_STORE_NEARLY_FULL]},
-                   "The %s has %llu of at most %llu MB", store, (unsigned long long)(used >> 20),
-                   (unsigned long long)(max >> 20));
+    const struct health_finding f = {.alarm = &health_alarms[ALARM_STORE_NEARLY_FULL]};
+    if (max && used >= max / 100 * NEARLY_PERCENT && !is_found(h, f.alarm->name))
+        health_add(h, f, "The %s holds %.1f MB, and has at most %.1f MB left for new messages", store,
+                   megabytes(used), megabytes(max > used ? max - used : 0));
 }
 
 static void store_judge(struct admin_env *env, struct health *h)
@@ -57,6 +87,7 @@ static void store_judge(struct admin_env *env, struct health *h)
         health_add(
             h, (struct health_finding){.alarm = &health_alarms[ALARM_DISK_SLOW]},
             "Commits of the node's own store are slow. Clients wait longer for their acknowledgements");
+    disk_judge(h, env->figures.data_dir);
     figures_store_usage(&env->figures, &used, &max);
     room_judge(h, "store", used, max);
 }
@@ -80,14 +111,6 @@ static void partition_damage_judge(const struct replicated_file *file, struct he
                    (unsigned long long)file->damage.lost, file->damage.last_lost);
 }
 
-static bool is_found(const struct health *h, const char *alarm)
-{
-    for (const struct health_finding *f = h->findings; f < h->findings + h->n; f++)
-        if (f->alarm && strcmp(f->alarm->name, alarm) == 0)
-            return true;
-    return false;
-}
-
 /* A full node keeps its partitions only if no other replica has room. */
 static bool has_stepped_aside(const struct replication_status *s, const char *self)
 {
@@ -104,13 +127,18 @@ static void replication_judge(const struct replication_ops *ops, const char *sel
     ops->status(ops->ctx, &s);
     room_judge(h, "store of the sessions", s.file.used_bytes, s.file.usable_bytes);
     partition_damage_judge(&s.file, h);
-    if (s.file.is_full)
+    const struct health_finding full = {
+        .alarm = &health_alarms[ALARM_STORE_FULL],
+        .not_ready = has_stepped_aside(&s, self) ? "the store of the sessions is full" : NULL,
+        .is_of_sessions = true};
+    if (s.file.fill_overflows)
+        health_add(h, full,
+                   "The replica of a partition does not fit the store of the sessions, which may hold %.1f "
+                   "MB. It is copied when there is room",
+                   megabytes(s.file.usable_bytes));
+    else if (s.file.is_full)
         health_add(
-            h,
-            (struct health_finding){
-                .alarm = &health_alarms[ALARM_STORE_FULL],
-                .not_ready = has_stepped_aside(&s, self) ? "the store of the sessions is full" : NULL,
-                .is_of_sessions = true},
+            h, full,
             "The store of the sessions is full, with %llu MB. Other nodes lead in this one's place; if "
             "most are full, publishers wait",
             (unsigned long long)(s.file.used_bytes >> 20));

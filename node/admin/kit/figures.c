@@ -95,7 +95,8 @@ static uint64_t disk_free(const struct figures *f)
 void figures_store_usage(const struct figures *f, uint64_t *used, uint64_t *max)
 {
     store_usage(f->store, used, max);
-    const uint64_t on_disk = *used + disk_free(f);
+    const uint64_t file_bytes = store_file_bytes(f->store); /* its free pages are used again */
+    const uint64_t on_disk = (file_bytes > *used ? file_bytes : *used) + disk_free(f);
     *max = on_disk < *max ? on_disk : *max;
 }
 

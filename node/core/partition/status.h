@@ -33,6 +33,7 @@ struct replicated_file {
     uint64_t used_bytes;
     uint64_t usable_bytes; /* what the disk and storage.map_size allow, less a reserve */
     bool is_full, is_slow;
+    bool fill_overflows; /* it counts as full because the replica of a partition does not fit */
     struct writer_stats commits;
     uint64_t damaged;     /* the partitions whose copy waits for a repair, a bit each */
     uint64_t rolled_back; /* the partitions that were recovered since this store came from a snapshot */

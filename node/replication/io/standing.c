@@ -25,6 +25,8 @@ static void file_describe(struct replicated_file *file, struct host *host, uint3
 {
     const struct multiraft *node = host_node(host);
     host_usage(host, &file->used_bytes, &file->usable_bytes, &file->is_full, &file->commits);
+    file->fill_overflows = host_fill_overflows(host);
+    file->is_full |= file->fill_overflows;
     file->is_slow = node && multiraft_is_slow(node);
     file->rolled_back = node ? multiraft_rolled_back(node) : 0;
     for (uint32_t i = 0; node && i < groups; i++) {
