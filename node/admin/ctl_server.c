@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/admin/ctl_server.h"
 
+#include "node/file/fallback.h"
 #include "node/io/unix_socket.h"
 #include "proto/base/check.h"
 #include "proto/base/list.h"
@@ -18,6 +19,9 @@
 enum { PIECES_MAX = 8, BACKLOG = 64, ENDLESS_CALLS_MAX = SERVER_CONNS_MAX / 2 };
 
 struct server {
+    char fallback[FALLBACK_PATH_MAX]; /* where it listens because the disk was full; "": at its proper path */
+    struct event *retry;              /* of a server at its fallback: tries the proper path */
+    struct server *proper;            /* listens there once that has worked */
     struct admin_env *env;
     struct event *accept_event;
     struct unix_socket socket;
@@ -253,17 +257,14 @@ static void on_accept(evutil_socket_t fd, short what, void *arg)
         client_new(s, conn);
 }
 
-enum err server_new(struct server **out, struct admin_env *env)
+/* Returns 0 or an errno. */
+static int server_listen(struct server **out, struct admin_env *env, const char *path)
 {
-    const char *path = env->conf.ctl_socket;
     struct unix_socket socket;
     int error = unix_socket_listen(
         &socket, &(struct unix_socket_conf){.path = path, .mode = 0600, .backlog = BACKLOG});
-    if (error) {
-        LOG(env->conf.log, LOG_ERROR, "ctl socket failed path=%s error=\"%s\"", path,
-            unix_socket_fault(error));
-        return error == EEXIST || error == EADDRINUSE ? ERR_EXISTS : ERR_IO;
-    }
+    if (error)
+        return error;
     struct server *s = mem_zalloc(sizeof *s);
     s->env = env;
     s->socket = socket;
@@ -271,7 +272,39 @@ enum err server_new(struct server **out, struct admin_env *env)
     s->accept_event = event_new(env->base, socket.fd, EV_READ | EV_PERSIST, on_accept, s);
     CHECK(s->accept_event && event_add(s->accept_event, NULL) == 0);
     *out = s;
-    return OK;
+    return 0;
+}
+
+static void on_listen_retry(evutil_socket_t fd, short what, void *arg)
+{
+    struct server *s = arg;
+    (void)fd;
+    (void)what;
+    if (server_listen(&s->proper, s->env, s->env->conf.ctl_socket) == 0)
+        event_del(s->retry);
+}
+
+static bool fallback_listen(struct server **out, struct admin_env *env)
+{
+    char path[FALLBACK_PATH_MAX];
+    if (!fallback_make(path, env->conf.ctl_socket) || server_listen(out, env, path) != 0)
+        return false;
+    struct server *s = *out;
+    memcpy(s->fallback, path, sizeof path);
+    s->retry = event_new(env->base, -1, EV_PERSIST, on_listen_retry, s);
+    CHECK(s->retry && event_add(s->retry, &(struct timeval){1, 0}) == 0);
+    LOG(env->conf.log, LOG_WARNING, "ctl socket in memory path=%s why=\"the disk is full\"", path);
+    return true;
+}
+
+enum err server_new(struct server **out, struct admin_env *env)
+{
+    const char *path = env->conf.ctl_socket;
+    const int error = server_listen(out, env, path);
+    if (!error || (errno_is_disk_full(error) && fallback_listen(out, env)))
+        return OK;
+    LOG(env->conf.log, LOG_ERROR, "ctl socket failed path=%s error=\"%s\"", path, unix_socket_fault(error));
+    return error == EEXIST || error == EADDRINUSE ? ERR_EXISTS : ERR_IO;
 }
 
 void server_free(struct server *s)
@@ -283,6 +316,12 @@ void server_free(struct server *s)
         client_free(container_of(l, struct client, link));
     event_free(s->accept_event);
     close(s->socket.fd);
-    unix_socket_remove(&s->socket, s->env->conf.ctl_socket);
+    if (s->retry) {
+        event_free(s->retry);
+        fallback_remove(s->fallback);
+        server_free(s->proper);
+    } else {
+        unix_socket_remove(&s->socket, s->env->conf.ctl_socket);
+    }
     free(s);
 }

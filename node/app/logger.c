@@ -224,7 +224,7 @@ enum err logger_init(struct logger *l, const char *file, enum logger_stdio stdio
         l->is_journal = stderr_is_journal();
         return OK;
     }
-    l->fd = logger_file_open(file);
+    l->fd = logger_file_begin(file);
     if (l->fd < 0)
         return ERR_IO;
     l->bytes = fstat(l->fd, &st) == 0 ? (uint64_t)st.st_size : 0;

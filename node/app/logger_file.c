@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/logger_file.h"
 
+#include "node/app/config/folder.h"
+#include "node/file/fallback.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -10,9 +13,15 @@
 #include <time.h>
 #include <unistd.h>
 
-int logger_file_open(const char *file)
+static int logger_file_open(const char *file)
 {
     return open(file, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
+}
+
+int logger_file_begin(const char *file)
+{
+    const int fd = folder_make_for(file) == OK ? logger_file_open(file) : -1;
+    return fd < 0 && errno_is_disk_full(errno) ? open("/dev/full", O_WRONLY | O_CLOEXEC) : fd;
 }
 
 void logger_file_reopen(struct logger *l)
@@ -97,6 +106,8 @@ static void *thread_main(void *arg)
         if (__atomic_load_n(&l->is_full, __ATOMIC_RELAXED))
             rotate(l);
         if (lost != told) {
+            if (l->file && is_other_file(l) && folder_make_for(l->file) == OK)
+                logger_file_reopen(l);
             log_line(&l->sink, LOG_WARNING, "log lines lost count=%llu", (unsigned long long)(lost - told));
             /* That line counts itself when it is lost too. */
             uint64_t now = __atomic_load_n(&l->sink.lost, __ATOMIC_RELAXED);

@@ -6,8 +6,9 @@
 
 #include "node/app/logger.h"
 
-/* A descriptor to append to; -1, with errno: cannot be opened. */
-int logger_file_open(const char *file);
+/* Makes the file and its folder. Returns a descriptor to append to, or -1 with errno. If the disk is too full
+ * for them, each write fails until the thread has made them. */
+int logger_file_begin(const char *file);
 /* Takes the file that has the name now in place of the one in use, under the eyes of other threads that
  * write. A file that cannot be opened leaves the old one in use. */
 void logger_file_reopen(struct logger *l);

@@ -3,9 +3,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 /* Classic record locks, not flock(): only they tell who holds the lock. The process must not open the file a
@@ -31,7 +33,7 @@ static bool has_name(int fd, const char *path)
     return fstat(fd, &a) == 0 && stat(path, &b) == 0 && a.st_ino == b.st_ino && a.st_dev == b.st_dev;
 }
 
-enum err pidfile_take(const char *path, int *out)
+static enum err lock_take(const char *path, int *out)
 {
     for (;;) {
         struct flock lock = whole_file();
@@ -48,24 +50,75 @@ enum err pidfile_take(const char *path, int *out)
             close(fd);
             continue;
         }
-        if (pid_write(fd)) {
-            int e = errno;
-            close(fd);
-            errno = e;
-            return ERR_IO;
-        }
         *out = fd;
         return OK;
     }
 }
 
-void pidfile_release(const char *path, int fd)
+static enum err pidfile_complete(struct pidfile *p)
 {
-    unlink(path);
-    close(fd);
+    const enum err e = p->fd < 0 ? lock_take(p->path, &p->fd) : OK;
+    return e == OK ? pid_write(p->fd) : e;
 }
 
-enum err pidfile_holder(const char *path, pid_t *pid)
+static void *pidfile_retry(void *arg)
+{
+    struct pidfile *p = arg;
+    struct timespec until;
+    do {
+        clock_gettime(CLOCK_REALTIME, &until);
+        until.tv_sec++;
+    } while (sem_timedwait(&p->is_released, &until) != 0 && pidfile_complete(p) != OK);
+    return NULL;
+}
+
+static void pidfile_retry_start(struct pidfile *p)
+{
+    sigset_t all, before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    p->has_thread =
+        sem_init(&p->is_released, 0, 0) == 0 && pthread_create(&p->thread, NULL, pidfile_retry, p) == 0;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+
+enum err pidfile_take(struct pidfile *p, const char *path)
+{
+    *p = (struct pidfile){.path = path, .fd = -1, .fallback_fd = -1};
+    enum err e = pidfile_complete(p);
+    if (e != ERR_IO)
+        return e;
+    if (!errno_is_disk_full(errno)) {
+        const int error = errno;
+        if (p->fd >= 0)
+            close(p->fd);
+        errno = error;
+        return e;
+    }
+    e = p->fd >= 0 ? OK : fallback_make(p->fallback, path) ? lock_take(p->fallback, &p->fallback_fd) : e;
+    if (e == OK)
+        pidfile_retry_start(p);
+    return e;
+}
+
+void pidfile_release(struct pidfile *p)
+{
+    if (p->has_thread) {
+        sem_post(&p->is_released);
+        pthread_join(p->thread, NULL);
+        sem_destroy(&p->is_released);
+    }
+    if (p->fallback_fd >= 0) {
+        fallback_remove(p->fallback);
+        close(p->fallback_fd);
+    }
+    if (p->fd >= 0) {
+        unlink(p->path);
+        close(p->fd);
+    }
+}
+
+static enum err lock_holder(const char *path, pid_t *pid)
 {
     struct flock lock = whole_file();
     *pid = 0;
@@ -81,4 +134,11 @@ enum err pidfile_holder(const char *path, pid_t *pid)
     if (lock.l_type != F_UNLCK)
         *pid = lock.l_pid;
     return OK;
+}
+
+enum err pidfile_holder(const char *path, pid_t *pid)
+{
+    char fallback[FALLBACK_PATH_MAX];
+    const enum err e = lock_holder(path, pid);
+    return e == OK && !*pid && fallback_find(fallback, path) ? lock_holder(fallback, pid) : e;
 }

@@ -1,4 +1,5 @@
 covey_library(NAME node_file SOURCES
+  fallback.c
   file_line.c
   file_replace.c
   filetext.c

@@ -181,6 +181,7 @@ static void users_ready(struct admin_env *env)
 static void users_tick(struct admin_env *env, uint64_t now_ms)
 {
     (void)now_ms;
+    switch_file_retry(env->conf.data_dir);
     undo_log_tick(&users_state_of(env)->undo_log);
 }
 

@@ -5,8 +5,12 @@
 #include "node/file/file_replace.h"
 
 #include <limits.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <unistd.h>
+
+/* The state that the file lacks: a bit for each switch, and the bit SWITCHES. 0: the file is current. */
+static atomic_uint unwritten_switches;
 
 const char *switch_name(enum device_switch s)
 {
@@ -36,10 +40,11 @@ static const char *path_of(char path[PATH_MAX], const char *data_dir)
 void switch_file_read(const char *data_dir, bool is_on[SWITCHES])
 {
     char path[PATH_MAX];
+    const unsigned unwritten = atomic_load(&unwritten_switches);
     const bool exists = data_dir && access(path_of(path, data_dir), F_OK) == 0;
     json_t *all = exists ? json_load_file(path, 0, NULL) : NULL;
     for (enum device_switch s = 0; s < SWITCHES; s++)
-        is_on[s] = exists && json_bool(all, switch_name(s), true);
+        is_on[s] = unwritten ? unwritten >> s & 1 : exists && json_bool(all, switch_name(s), true);
     json_decref(all);
 }
 
@@ -48,11 +53,24 @@ bool switch_file_write(const char *data_dir, const bool is_on[SWITCHES])
     char path[PATH_MAX];
     json_t *all = json_object();
     size_t n;
-    for (enum device_switch s = 0; s < SWITCHES; s++)
+    unsigned bits = 1u << SWITCHES;
+    for (enum device_switch s = 0; s < SWITCHES; s++) {
         json_put(all, switch_name(s), json_boolean(is_on[s]));
+        bits |= (unsigned)is_on[s] << s;
+    }
     char *text = json_text(all, &n);
     json_decref(all);
     const bool is_written = file_replace(path_of(path, data_dir), bytes_of(text, n), 0600);
     free(text);
+    atomic_store(&unwritten_switches, is_written ? 0 : bits);
     return is_written;
+}
+
+void switch_file_retry(const char *data_dir)
+{
+    bool is_on[SWITCHES];
+    if (!atomic_load(&unwritten_switches))
+        return;
+    switch_file_read(data_dir, is_on);
+    switch_file_write(data_dir, is_on);
 }

@@ -22,7 +22,10 @@ enum device_switch switch_find(struct bytes name);
 
 /* Without a file both are off. A file that cannot be read or is damaged turns both on, which denies. */
 void switch_file_read(const char *data_dir, bool is_on[SWITCHES]);
-/* False: errno says why. */
+/* False: errno says why. This process then reads the new state all the same, so a full disk opens no access.
+ */
 bool switch_file_write(const char *data_dir, const bool is_on[SWITCHES]);
+/* Repeats a write that has failed. */
+void switch_file_retry(const char *data_dir);
 
 #endif

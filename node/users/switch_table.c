@@ -174,10 +174,9 @@ void switch_table_apply(struct switch_table *t)
         in_table[s] = record_is_on(t->records[s]);
     if (memcmp(in_file, in_table, sizeof in_file) == 0 || !t->env->switches)
         return;
-    if (switch_file_write(conf->data_dir, in_table))
-        admin_reload(t->env);
-    else
-        LOG(conf->log, LOG_ERROR, "device switches not in force error=\"%s\"", strerror(errno));
+    if (!switch_file_write(conf->data_dir, in_table))
+        LOG(conf->log, LOG_ERROR, "device switches file not written error=\"%s\"", strerror(errno));
+    admin_reload(t->env);
 }
 
 static void on_revert(void *ctx, const json_t *now, const json_t *before)

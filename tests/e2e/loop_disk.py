@@ -79,7 +79,7 @@ class LoopDisk:
         ended = threading.Event()
 
         def keep() -> None:
-            while not ended.wait(0.01):
+            while not ended.wait(0.05):
                 self.fill()
         self.fill()
         thread = threading.Thread(target=keep)

@@ -25,6 +25,7 @@ extern const struct admin_module settings_module;
 struct settings_state {
     struct setting_table *table;
     struct drift *drift;
+    json_t *unwritten; /* the values in force, while the file could not be written; else NULL */
 };
 
 struct drift *drift_of(const struct admin_env *env)
@@ -73,8 +74,30 @@ static void await_end_try(struct admin_env *env)
     json_decref(pending);
 }
 
+static void unwritten_set(struct admin_env *env, json_t *values)
+{
+    struct settings_state *s = module_state(env, &settings_module);
+    json_decref(s->unwritten);
+    s->unwritten = json_incref(values);
+}
+
+/* A change back to the values in the file leaves nothing pending, but needs a reload too. */
+static void unwritten_retry(struct admin_env *env)
+{
+    const struct settings_state *s = module_state(env, &settings_module);
+    if (!s->unwritten || !env->stored_settings)
+        return;
+    json_t *pending = setting_values_pending(env->stored_settings);
+    if (!pending || setting_file_write(env->conf.data_dir, s->unwritten))
+        unwritten_set(env, NULL);
+    if (!pending)
+        admin_reload(env);
+    json_decref(pending);
+}
+
 static void settings_tick(struct admin_env *env, uint64_t wall_ms)
 {
+    unwritten_retry(env);
     setting_alarms_check(env, wall_ms);
     drift_alarms_check(drift_of(env), wall_ms);
 }
@@ -89,9 +112,13 @@ static const struct admin_reload *reload_with_settings(struct admin_env *env)
     env->settings_fault[0] = 0;
     if (pending && !r->follows_cluster) {
         snprintf(env->settings_fault, sizeof env->settings_fault, "%s", r->fault);
-        r = conf->reload(env, NULL);
+        const struct settings_state *s = module_state(env, &settings_module);
+        r = conf->reload(env, s->unwritten);
     } else if (pending && !setting_file_write(conf->data_dir, pending)) {
         LOG(conf->log, LOG_ERROR, "cluster settings file not written error=\"%s\"", strerror(errno));
+        unwritten_set(env, pending);
+    } else if (env->stored_settings) {
+        unwritten_set(env, NULL);
     }
     json_decref(pending);
     return r;
@@ -105,7 +132,7 @@ static struct table settings_table(struct admin_env *env, struct replica *r)
 
 static void *settings_start(struct admin_env *env)
 {
-    struct settings_state *s = mem_alloc(sizeof *s);
+    struct settings_state *s = mem_zalloc(sizeof *s);
     env->stored_settings = env->api->settings = s->table = setting_table_new(env, env->api->offload);
     cost_kind_words_fill();
     env->conf_load = reload_with_settings;
@@ -124,6 +151,7 @@ static void settings_module_free(struct admin_env *env)
     struct settings_state *s = module_state(env, &settings_module);
     setting_table_free(s->table);
     drift_free(s->drift);
+    json_decref(s->unwritten);
     free(s);
 }
 

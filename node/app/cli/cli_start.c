@@ -36,6 +36,13 @@ static bool folder_need(enum err e, const char *what, const char *path)
     return e == OK;
 }
 
+/* On a full disk the logger makes the folder later. */
+static bool log_folder_need(const char *file)
+{
+    const enum err e = folder_make_for(file);
+    return (e && errno_is_disk_full(errno)) || folder_need(e, "log.file", file);
+}
+
 /* Makes the folders; false, with a message, when that fails or a node runs already. */
 static bool launch_prepare(const struct launch *l)
 {
@@ -44,7 +51,7 @@ static bool launch_prepare(const struct launch *l)
     if (!folder_need(folder_make(conf->node.data_dir), "node.data_dir", conf->node.data_dir) ||
         !folder_need(folder_make_for(conf->node.ctl_socket), "node.ctl_socket", conf->node.ctl_socket) ||
         !folder_need(folder_make_for(conf->node.pid_file), "node.pid_file", conf->node.pid_file) ||
-        (l->log_file && !folder_need(folder_make_for(l->log_file), "log.file", l->log_file)))
+        (l->log_file && !log_folder_need(l->log_file)))
         return false;
     if (!cli_node_find(conf, &pid))
         return false;
@@ -68,7 +75,7 @@ static int launch_run(const struct launch *l)
 {
     const struct config *conf = l->conf;
     struct logger logger;
-    int pid_fd;
+    struct pidfile pidfile;
     hangup_put_off();
     if (logger_init(&logger, l->log_file, l->stdio, conf->log.level, conf->log.format)) {
         fprintf(stderr, "%s: cannot open the log file: %s\n", l->log_file, strerror(errno));
@@ -79,7 +86,7 @@ static int launch_run(const struct launch *l)
         logger_fini(&logger);
         return 1;
     }
-    enum err e = pidfile_take(conf->node.pid_file, &pid_fd);
+    enum err e = pidfile_take(&pidfile, conf->node.pid_file);
     if (e == ERR_LOCKED)
         fprintf(stderr, "Node is already running!\n");
     else if (e)
@@ -87,7 +94,7 @@ static int launch_run(const struct launch *l)
     int status = 1;
     if (!e) {
         status = l->node_run(conf, l->env, &logger.sink);
-        pidfile_release(conf->node.pid_file, pid_fd);
+        pidfile_release(&pidfile);
     }
     logger_fini(&logger);
     return status;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/app/cli/ctl.h"
 
+#include "node/file/fallback.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -30,7 +31,7 @@ static enum err err_of_errno(int e)
     }
 }
 
-static enum err socket_open(const char *path, int *out)
+static enum err socket_connect(const char *path, int *out)
 {
     struct sockaddr_un un = {.sun_family = AF_UNIX};
     size_t n = strlen(path);
@@ -48,6 +49,13 @@ static enum err socket_open(const char *path, int *out)
     }
     *out = fd;
     return OK;
+}
+
+static enum err socket_open(const char *path, int *out)
+{
+    char fallback[FALLBACK_PATH_MAX];
+    const enum err e = socket_connect(path, out);
+    return e == ERR_CLOSED && fallback_find(fallback, path) ? socket_connect(fallback, out) : e;
 }
 
 static enum err fd_wait(int fd, short events, int timeout_ms)

@@ -186,8 +186,7 @@ static void a_file_that_cannot_be_opened_keeps_the_old(void **state)
     LOG(&l.sink, LOG_INFO, "still here");
     logger_fini(&l);
     file_has(f->path, "Z info still here\n");
-    assert_int_equal(logger_init(&l, "/nonexistent/log", LOGGER_STDIO_KEPT, LOG_INFO, LOG_FORMAT_TEXT),
-                     ERR_IO);
+    assert_int_equal(logger_init(&l, "/dev/null/log", LOGGER_STDIO_KEPT, LOG_INFO, LOG_FORMAT_TEXT), ERR_IO);
 }
 
 /* The size is looked at after each line; the thread needs a moment. */
