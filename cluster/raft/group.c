@@ -299,7 +299,7 @@ void group_unload(struct group *g)
     damage_unload(g);
     buffer_fini(&g->lost_rows);
     group_log_fini(&g->log);
-    *g = (struct group){.m = g->m, .number = g->number};
+    *g = (struct group){.m = g->m, .number = g->number, .overflow = g->overflow};
 }
 
 void group_staging_drop(struct group *g)

@@ -141,12 +141,12 @@ class Disks(SickCase):
             publisher.publish("big", b"%-100000d" % number, qos=1)
         nodes[2].start()
         self.await_health(nodes, 1, "covey@n3: store_full: The replica of a partition does not fit")
+        until(lambda: "does not fit" in nodes[2].ask("alarms", "list"), 60, nodes.log)
 
         def pauses_long() -> bool:
             self.assertIn("store_full", nodes[2].ask("alarms", "list"))
             return any(int(ms) >= 2000 for ms in re.findall(r"fill_too_large .* pause_ms=(\d+)", nodes[2].log()))
         until(pauses_long, 60, nodes.log)
-        self.assertLess(nodes[2].log().count("fill_too_large"), 25)
         self.connected(nodes[0], "away", timeout=40)        # a clean start deletes the queue
         self.await_health(nodes, 0)
 

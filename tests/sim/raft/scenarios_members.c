@@ -196,6 +196,31 @@ static void a_fill_that_is_broken_off_begins_again(uint64_t seed)
     world_await(rest_redundant, 10000);
 }
 
+static void a_fill_that_does_not_fit_waits_for_room(uint64_t seed)
+{
+    world_init(seed, 3, 1);
+    world.conf.piece_bytes = 1; /* so that no fill ends with its first piece */
+    settle();
+    world.write_ms = 0;
+    struct node *n = follower(0);
+    wipe(n, 0);
+    n->slow_ms = 80;
+    n->slow_until_ms = UINT64_MAX;
+    for (int attempts = 0; !n->raft || group_at(n, 0)->overflow.retry_ms < world.now_ms + 40000; attempts++) {
+        EXPECT(attempts < 20);
+        for (int ms = 0; ms < 60000 && !(n->raft && group_at(n, 0)->staging.copy); ms += 10)
+            world_run(10);
+        n->tight_until_ms = world.now_ms + 500;
+        world_run(500);
+    }
+    world_run(20000);
+    EXPECT(multiraft_fill_overflows(n->raft) && !group_at(n, 0)->log.copy);
+    n->slow_until_ms = 0;
+    world.free_bytes = 2 * world.free_bytes + (8 << 20);
+    world_await(rest_redundant, 10000);
+    EXPECT(!multiraft_fill_overflows(n->raft));
+}
+
 static uint64_t log_bytes_at(const struct node *n)
 {
     return group_log_bytes(&group_at(n, 0)->log, group_at(n, 0)->log.base);
@@ -409,6 +434,7 @@ const struct scenario scenarios_members[] = {
     SCENARIO(a_fill_under_writes_is_exact),
     SCENARIO(a_lost_answer_costs_no_second_fill),
     SCENARIO(a_fill_that_is_broken_off_begins_again),
+    SCENARIO(a_fill_that_does_not_fit_waits_for_room),
     SCENARIO(a_node_that_was_down_catches_up_from_a_long_log),
     SCENARIO(a_long_log_shrinks_with_the_free_space),
     SCENARIO(a_start_loads_only_the_end_of_a_long_log),
