@@ -91,9 +91,11 @@ static enum err file_open(struct lmdb_store *s)
     } else if (e != OK) {
         return open_failed(s, e, why);
     } else if ((e = lmdb_nocow_convert(s, info.data_bytes)) != OK) {
-        return open_failed(s, e, mdb_strerror(s->rc));
+        return open_failed(s, e, lmdb_strerror(s->rc));
     }
     e = lmdb_env_up(s);
+    if (e == OK)
+        lmdb_room_trim(s);
     if (e == ERR_VERSION)
         return open_failed(s, e, "written by a newer version");
     return e == OK ? OK : open_failed(s, e, s->rc ? lmdb_strerror(s->rc) : "no readable format record");

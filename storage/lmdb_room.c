@@ -214,6 +214,13 @@ void lmdb_room_begin(struct lmdb_store *s)
     lmdb_room_make(s, 0);
 }
 
+void lmdb_room_trim(struct lmdb_store *s)
+{
+    struct statvfs disk;
+    if (statvfs(s->dir, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize >= HEADROOM_BYTES_MAX)
+        lmdb_room_release(s);
+}
+
 void store_lmdb_keep_headroom(struct store *base)
 {
     struct lmdb_store *s = lmdb_store_of(base);

@@ -231,6 +231,8 @@ enum err lmdb_checkpoint_drop(struct lmdb_store *s);
 
 /* lmdb_room.c: the environment has just been opened. */
 void lmdb_room_begin(struct lmdb_store *s);
+/* At a start: what a crash has left allocated goes back to the disk, unless the disk is nearly full. */
+void lmdb_room_trim(struct lmdb_store *s);
 /* Before a commit that writes about so many bytes: keeps room behind the last page in use. */
 void lmdb_room_make(struct lmdb_store *s, uint64_t bytes);
 /* As in struct store_ops. */

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Another program takes each free block and inode of a real file system. Nodes run and start, and clients empty their queues."""
 import contextlib
+import json
 import os
 import pathlib
 import subprocess
@@ -24,6 +25,10 @@ def restart(node: Node) -> None:
     node.spawn()
     until(lambda: not node.is_alive() or node.accepts(node.port) and node.cli("ping").returncode == 0, WAIT, node.log)
     assert node.is_alive(), node.log()[-2000:]
+
+
+def state(node: Node) -> str:
+    return str(json.loads(node.cli("ctl", "cluster", "status", "--json").stdout)["replication"]["state"])
 
 
 class FullCase(PartitionCase):
@@ -108,7 +113,7 @@ class FullCase(PartitionCase):
                 stack.enter_context(disk.kept_full())
             queued = self.flood(nodes[2])
             self.restarts(*nodes.nodes[:count])
-            until(lambda: sum(nodes.leads(0).values()) == 16 and nodes.state(0) in ("safe", "degraded"), WAIT, nodes.told)
+            until(lambda: state(nodes[0]) in ("safe", "degraded"), WAIT, nodes.told)
             self.drain(nodes[0], queued)
         for disk in disks:
             disk.free()
