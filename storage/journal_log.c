@@ -47,6 +47,13 @@ static void file_damage_note(struct journal_log *l)
     l->ring.blocks = 0;
 }
 
+/* The range begins elsewhere only after a transaction, so its length never lowers the position. */
+static void position_advance(struct journal_log *l)
+{
+    const uint64_t transaction = store_position(l->store) >> STORE_POSITION_SHIFT;
+    atomic_store(&l->store->position, (transaction << STORE_POSITION_SHIFT) + l->ring.next - l->range.first);
+}
+
 /* ---- loading ---- */
 
 /* A process that was killed may have left its last record in a cache, so the file is synced. */
@@ -58,6 +65,7 @@ static enum err range_load(struct journal_log *l, journal_record_fn *fn, void *c
         e = w.result == OK ? fn(ctx, buffer_bytes(&w.record)) : w.result;
     buffer_fini(&w.record);
     l->ring.next = w.range.end;
+    position_advance(l);
     if (w.has_damage)
         file_damage_note(l);
     return e != OK || w.file->sync(w.file) ? e : ERR_IO;
@@ -150,6 +158,7 @@ bool journal_log_append(struct journal_log *l, struct bytes changes)
         l->is_appending = range_begin(l, changes);
     if (!l->is_appending)
         return false;
+    position_advance(l);
     range_scrub(l);
     return true;
 }

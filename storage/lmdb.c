@@ -185,6 +185,7 @@ enum err store_open_lmdb(struct store **out, const struct store_conf *conf)
     enum err e = dir_lock(s);
     if (e == OK)
         e = file_open(s);
+    store_position_set(&s->base, s->txnid);
     if (e == OK && (e = store_journal_open(&s->base)) != OK)
         open_failed(s, e, "the journal cannot be read");
     if (disk_outages() != outages)

@@ -83,6 +83,22 @@ static enum err copy_make(struct lmdb_store *s, const char *dir, struct store_co
     return e;
 }
 
+/* Gives the closed copy a later transaction than the store has, so that store_position() does not fall. */
+static enum err copy_renumber(const struct lmdb_store *s, const char *dir, size_t *txnid)
+{
+    struct lmdb_meta_page page;
+    char *path = lmdb_path_in(dir, "store");
+    const int fd = open(path, O_RDWR | O_CLOEXEC);
+    free(path);
+    if (fd < 0)
+        return ERR_IO;
+    enum err e = lmdb_file_meta_get(fd, s->page_bytes, *txnid, &page);
+    page.meta.txnid = *txnid += s->txnid;
+    e = e == OK ? lmdb_file_meta_set(fd, &page) : e;
+    close(fd);
+    return e;
+}
+
 static void readers_resume(struct lmdb_store *s)
 {
     atomic_store(&s->is_swapping, false);
@@ -142,6 +158,8 @@ enum err lmdb_compact(struct store *base, struct store_compaction *c)
     enum err e = s->is_damaged || s->damage.pages_n ? ERR_CORRUPT : lmdb_recover(s);
     if (e == OK)
         e = copy_make(s, dir, c, &txnid);
+    if (e == OK)
+        e = copy_renumber(s, dir, &txnid);
     if (e == OK)
         e = files_swap(s, dir, txnid);
     store_lmdb_remove(dir);

@@ -239,6 +239,8 @@ enum err lmdb_sync_now(struct store *base)
     enum err e = lmdb_recover(s);
     if (e == OK)
         e = s->sync == STORE_SYNC_INTERVAL ? lmdb_checkpoint(s) : file_sync(s);
+    if (e == OK)
+        store_position_set(base, s->txnid);
     pthread_mutex_unlock(&s->write_lock);
     return e;
 }

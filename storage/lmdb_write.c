@@ -364,6 +364,8 @@ static void txnid_load(struct lmdb_store *s)
     if (s->txnid == info.me_last_txnid) /* the transaction has changed nothing */
         return;
     s->txnid = info.me_last_txnid;
+    if (s->sync == STORE_SYNC_ALWAYS)
+        store_position_set(&s->base, s->txnid);
     lmdb_sums_update(s);
 }
 

@@ -75,6 +75,11 @@ enum err store_sync_now(struct store *s)
     return s->ops->sync_now(s);
 }
 
+uint64_t store_position(struct store *s)
+{
+    return atomic_load(&s->position);
+}
+
 uint64_t store_count(struct store *s, enum store_table t)
 {
     CHECK(t < STORE_TABLES);

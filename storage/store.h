@@ -86,6 +86,10 @@ struct store_flushes store_journal_flushes(struct store *s);
 
 /* Makes everything committed durable now, whatever the sync mode; also what an interval timer calls. */
 MUST_USE enum err store_sync_now(struct store *s);
+/* How far the store has durably come: the number of the last transaction, above the blocks of the journal's
+ * file. No crash, power cut or compaction lowers it, but a salvage does. Any thread. */
+uint64_t store_position(struct store *s);
+enum { STORE_POSITION_SHIFT = 20 };
 /* The number of records in a table, from the last committed state: O(1). */
 uint64_t store_count(struct store *s, enum store_table t);
 /* From now on, store_commit() calls fn with each batch that it has committed; NULL ends that. No commit may

@@ -43,7 +43,8 @@ struct store {
     void (*watcher)(void *ctx, const struct store_batch *b);
     void *watcher_ctx;
     _Atomic uint64_t end_bytes;
-    struct journal *journal; /* NULL: it has none */
+    _Atomic uint64_t position; /* see store_position() */
+    struct journal *journal;   /* NULL: it has none */
     struct journal_file *journal_file;
     atomic_bool is_journal_file_allowed, is_journal_scrub_due;
     _Atomic uint64_t journal_limit;
@@ -53,6 +54,12 @@ struct store {
         is_journal_damaged; /* the next commit flushes the journal, whose changes are whole in memory */
     atomic_uint readers;    /* all are gone before the store is closed */
 };
+
+/* The transaction with this number is durable. */
+static inline void store_position_set(struct store *s, uint64_t transaction)
+{
+    atomic_store(&s->position, transaction << STORE_POSITION_SHIFT);
+}
 
 /* The reader's position: none, at a record, or behind the last. */
 enum store_position { STORE_POSITION_NONE, STORE_POSITION_AT, STORE_POSITION_END };

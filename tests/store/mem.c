@@ -121,6 +121,7 @@ static enum err mem_commit(struct store *base, const struct store_batch *const *
         s->roots[t] = roots[t];
         atomic_store(&base->counts[t], mem_tree_count(roots[t]));
     }
+    store_position_set(base, (store_position(base) >> STORE_POSITION_SHIFT) + 1);
     pthread_mutex_unlock(&s->lock);
     roots_unref(old);
     return OK;
@@ -279,6 +280,7 @@ struct store *store_mem_clone(const struct store *base)
     CHECK(base->ops == &mem_ops);
     struct mem_store *from = (struct mem_store *)(uintptr_t)base, *s = mem_store_new();
     roots_ref(from, s->roots);
+    store_position_set(&s->base, store_position(&from->base) >> STORE_POSITION_SHIFT);
     buffer_put(&s->file.bytes, buffer_bytes(&from->file.bytes));
     for (int t = 0; t < STORE_TABLES; t++)
         atomic_store(&s->base.counts[t], mem_tree_count(s->roots[t]));
