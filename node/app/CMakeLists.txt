@@ -82,6 +82,7 @@ covey_library(NAME node_app
     modules.c
     node.c
     notify.c
+    outdated_store.c
     parts_admin.c
     pidfile.c
     plugins.c

@@ -62,16 +62,23 @@ void cluster_conf_of(struct cluster_io_conf *out, const struct config *conf)
     }
 }
 
+static void leave(struct mesh *m, void *arg)
+{
+    (void)arg;
+    mesh_leave(m);
+}
+
 static void left_look(struct mesh *m, void *has_left)
 {
     *(bool *)has_left = mesh_has_left(m);
 }
 
-void cluster_await_left(struct cluster_io *cluster, uint64_t max_ms)
+void cluster_depart(struct cluster_io *cluster, uint64_t max_ms)
 {
     enum { LOOK_MS = 20 };
     const struct timespec look = {.tv_nsec = LOOK_MS * 1000000L};
     bool has_left = false;
+    cluster_io_call(cluster, leave, NULL);
     for (uint64_t ms = 0; ms < max_ms; ms += LOOK_MS) {
         if (cluster_io_ask(cluster, left_look, &has_left) != OK || has_left)
             return;

@@ -9,8 +9,8 @@
 
 /* Strings are the configuration's. Node, identity, seed, shards, callback and log are left to the caller. */
 void cluster_conf_of(struct cluster_io_conf *out, const struct config *conf);
-/* Waits until the others know that this node goes, and have the answers to all that they had sent; for max_ms
- * at most. */
-void cluster_await_left(struct cluster_io *cluster, uint64_t max_ms);
+/* Tells the others that this node goes, and waits until they know it and have the answers to all that they
+ * had sent; for max_ms at most. */
+void cluster_depart(struct cluster_io *cluster, uint64_t max_ms);
 
 #endif

@@ -16,6 +16,7 @@
 #include "node/app/membership.h"
 #include "node/app/migration.h"
 #include "node/app/notify.h"
+#include "node/app/outdated_store.h"
 #include "node/app/plugins.h"
 #include "node/app/reload.h"
 #include "node/app/salvage/healing.h"
@@ -70,6 +71,9 @@ static enum err store_start(struct parts *p)
     if (p->has_damaged_pages)
         e = ERR_CORRUPT;
     p->boot.epoch = p->restart.how.epoch_above;
+    p->boot.position = e == OK && p->conf->cluster.enable ? store_position(p->store) : 0;
+    if (e == OK && p->restart.how.outdated.is_found)
+        e = outdated_store_renew(p->store, &p->restart.how.outdated, p->log);
     if (e == OK)
         migration_run(p->conf, p->store, p->log);
     if (e == OK)
@@ -171,6 +175,7 @@ static enum err core_start(struct parts *p)
         .shards_before = p->boot.workers_before,
         .id = p->boot.id,
         .epoch = p->boot.epoch,
+        .runs = p->boot.runs,
         .is_clustered = p->conf->cluster.enable,
         .outbox_bytes_max = p->conf->cluster.owed_size,
         .journal_cost = 16 << 20,
@@ -256,6 +261,7 @@ static enum err cluster_make(struct parts *p)
     cc.mesh.cluster_id = p->cluster_id;
     cc.mesh.restart = on_restart;
     cc.mesh.restart_ctx = p;
+    cc.mesh.former_id = p->restart.how.former_id;
     node_peers(p->node)->is_key_stored = p->is_key_stored;
     randombytes_buf(&cc.mesh.seed, sizeof cc.mesh.seed);
     cc.mesh.log = cc.log = p->log;
@@ -312,12 +318,6 @@ static enum err io_part_start(struct parts *p)
     return e == OK ? replication_start(p->replication, p->io, p->cluster, node_peers(p->node)) : e;
 }
 
-static void leave(struct mesh *m, void *arg)
-{
-    (void)arg;
-    mesh_leave(m);
-}
-
 /* The others hear that this node goes when its clients have been told, and what the workers do for them in
  * the end still goes over the links. Until they have heard it they send messages, which want an answer. */
 static void parts_stop(struct parts *p)
@@ -332,8 +332,7 @@ static void parts_stop(struct parts *p)
     replication_hand_over(p->replication, CLUSTER_STOP_MS);
     if (p->cluster && p->io) {
         io_close(p->io, (uint32_t)p->conf->node.shutdown_timeout_ms);
-        cluster_io_call(p->cluster, leave, NULL);
-        cluster_await_left(p->cluster, CLUSTER_STOP_MS);
+        cluster_depart(p->cluster, CLUSTER_STOP_MS);
     }
     replication_stop(p->replication);
     if (p->io)

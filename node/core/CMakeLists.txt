@@ -187,9 +187,11 @@ covey_library(NAME node_core SOURCES
   roam/missed_will.c
   roam/notice.c
   roam/old_debts.c
+  roam/outdated.c
   roam/peer_query.c
   roam/release.c
   roam/roster.c
+  roam/runs.c
   session/acks.c
   session/conn_unacked.c
   session/blobs.c

@@ -8,6 +8,7 @@
 #include "node/core/settings.h"
 #include "node/core/store_space.h"
 #include "node/core/partition/conf.h"
+#include "node/core/roam/runs.h"
 #include "node/core/shard.h"
 #include "proto/base/log.h"
 #include "proto/rpc/node_id.h"
@@ -34,6 +35,7 @@ struct node_conf {
     uint64_t boot_wall_ms;
     struct node_id id;         /* of the data directory */
     uint64_t epoch;            /* of this start of it */
+    struct node_runs runs;     /* with this one; empty without a cluster */
     bool is_clustered;         /* other nodes may come: routes are journaled, client ids claimed */
     uint64_t outbox_bytes_max; /* of the unanswered messages of one source of streams; 0: no limit */
     uint64_t journal_cost;     /* as in store_journal_set() */

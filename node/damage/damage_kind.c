@@ -2,6 +2,8 @@
 #include "node/damage/damage_kind.h"
 
 #include "node/admin/env.h"
+#include "node/core/roam/outdated.h"
+#include "node/core/roam/runs.h"
 #include "node/users/undo_log.h"
 #include "proto/base/check.h"
 
@@ -44,7 +46,7 @@ static const struct damage_kind damage_kinds[] = {
 static const char *const own_prefixes[] = {
     "boot_epoch", "clock",   "cluster_id", "filters/", "even_homes",    "format",  "home_key",
     "http/home",  "machine", "member/",    "node_id",  "partition_key", "release", "retained_stamped",
-    "shared/",    "stamps",  "workers"};
+    "shared/",    "stamps",  "workers",    RUNS_KEY,   WITNESS_PREFIX};
 
 const struct damage_kind *damage_kind_of(enum store_table table, struct bytes key)
 {

@@ -17,7 +17,9 @@ covey_library(NAME node_mesh
     info.c
     mesh.c
     old_frames.c
+    own_store.c
     peer.c
+    peer_stores.c
     releases.c
     retained.c
     retained_confirm.c

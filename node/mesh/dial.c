@@ -165,7 +165,7 @@ static bool peer_is_due(const struct mesh *m, const struct peer *p)
 
 bool mesh_dial_take(struct mesh *m, struct net_addr *to)
 {
-    if (m->is_leaving)
+    if (m->is_leaving || identity_is_void(m))
         return false;
     for (uint32_t i = 0; i < m->peers_end; i++) {
         struct peer *p = m->peers[i];

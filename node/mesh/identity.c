@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/mesh/identity.h"
 
+#include "node/mesh/own_store.h"
+#include "node/mesh/peer_stores.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 
@@ -8,6 +10,7 @@
 #include <stdlib.h>
 
 enum { MET_MS = 30000 /* a node that is refused calls again more often than this */ };
+enum { OUTDATED_NOTICE_MS = 24 * 3600 * 1000 };
 
 static const struct partition_key *own_key(const struct mesh *m)
 {
@@ -33,14 +36,21 @@ void identity_init(struct mesh *m)
     members_tag_merge(m->members, m->cluster_id.tag);
 }
 
-void identity_describe(const struct mesh *m, struct rpc_hello *out)
+struct bytes identity_hello_put(struct mesh *m, struct rpc_hello h)
 {
-    out->partition_key = bytes_of(own_key(m)->b, sizeof own_key(m)->b);
-    out->is_key_stored = peers_get(&m->view->is_key_stored);
-    out->tag = members_tag(m->members);
-    out->merged_id = m->cluster_id.merged_id;
-    out->start = m->start;
-    out->up_ms = m->now_ms - m->start_ms;
+    uint8_t room[NODE_RUNS_BYTES_MAX];
+    struct node_runs runs;
+    node_runs_get(m->node, &runs);
+    h.runs = node_runs_put(room, &runs);
+    h.partition_key = bytes_of(own_key(m)->b, sizeof own_key(m)->b);
+    h.is_key_stored = peers_get(&m->view->is_key_stored);
+    h.tag = members_tag(m->members);
+    h.merged_id = m->cluster_id.merged_id;
+    h.start = m->start;
+    h.up_ms = m->now_ms - m->start_ms;
+    rpc_buf_reset(&m->scratch);
+    rpc_hello_put(&m->scratch, &h);
+    return rpc_buf_bytes(&m->scratch);
 }
 
 void mesh_tag_merge(struct mesh *m, struct cluster_tag tag)
@@ -180,20 +190,33 @@ const char *identity_cluster_conflict(const struct wire *w, const struct rpc_hel
 
 /* ---- other nodes with one id ---- */
 
-const char *identity_node_conflict(const struct mesh *m, const struct peer *p, const struct rpc_hello *h,
-                                   struct rpc_bye *bye)
+const char *identity_node_conflict(struct mesh *m, const struct rpc_hello *h)
 {
-    const struct member *mb = members_find(m->members, &p->id);
-    *bye = (struct rpc_bye){.epoch = mb && mb->epoch > p->epoch ? mb->epoch : p->epoch, .address = p->addr};
-    if (p->wire && !net_addr_eq(&p->addr, &h->address)) {
-        bye->reason = RPC_BYE_CLONE;
-        return "another node that runs has its id";
+    static const struct peer unknown;
+    const struct peer *found = peer_find(m, &h->node_id), *p = found ? found : &unknown;
+    const struct member *mb = members_find(m->members, &h->node_id);
+    struct rpc_bye bye = {.epoch = mb && mb->epoch > p->epoch ? mb->epoch : p->epoch,
+                          .address = found ? p->addr : h->address};
+    const bool is_clone = p->wire && !net_addr_eq(&p->addr, &h->address);
+    /* Of two connections with one run, a PING on the first may overtake the HELLO on the second. */
+    const struct node_run *lacked =
+        is_clone || (p->wire && p->start == h->start) ? NULL : peer_stores_judge(m, h);
+    uint8_t run[NODE_RUN_BYTES];
+    const char *conflict = NULL;
+    if (is_clone) {
+        bye.reason = RPC_BYE_CLONE;
+        conflict = "another node that runs has its id";
+    } else if (lacked) {
+        bye.reason = RPC_BYE_RESTORED;
+        bye.run = node_run_put(run, lacked);
+        conflict = "its data directory is from a snapshot";
+    } else if (h->epoch < bye.epoch || (h->epoch == p->epoch && h->start != p->start)) {
+        bye.reason = RPC_BYE_OUTDATED;
+        conflict = "a node that has started anew since";
     }
-    if (h->epoch < bye->epoch || (h->epoch == p->epoch && h->start != p->start)) {
-        bye->reason = RPC_BYE_OUTDATED;
-        return "a node that has started anew since";
-    }
-    return NULL;
+    rpc_buf_reset(&m->scratch);
+    rpc_bye_put(&m->scratch, &bye);
+    return conflict;
 }
 
 bool mesh_has_other_start(struct mesh *m, const struct node_id *id, uint64_t epoch)
@@ -214,20 +237,35 @@ static void clone_note(struct mesh *m, const struct net_addr *addr, bool is_firs
             net_addr_text(text, addr));
     m->clone = (struct mesh_clone_info){*addr, is_first || (was_met && m->clone.is_first)};
     m->clone_met_ms = m->now_ms;
+    /* One refusal proves nothing: a node that has moved is refused until its former link is found silent. */
+    const bool is_proven = m->has_met_original || m->now_ms - m->clone_refused_ms > 3ull * m->conf.silent_ms;
+    if (m->is_clone || m->had_contact || !m->clone_refused_ms || !is_proven)
+        return;
+    m->is_clone = true;
+    LOG(m->conf.log, LOG_ERROR,
+        "cluster node stays out what=\"it is a clone, and calls no node before its next start\"");
 }
 
 bool identity_on_own_id(struct mesh *m, const struct rpc_hello *h)
 {
     if (h->start == m->start)
         return false;
-    clone_note(m, &h->address, h->up_ms > m->now_ms - m->start_ms);
+    const bool is_older = h->up_ms > m->now_ms - m->start_ms;
+    m->has_met_original |= is_older;
+    clone_note(m, &h->address, is_older);
     return true;
 }
 
 void identity_on_bye(struct mesh *m, const struct rpc_bye *bye)
 {
-    if (bye->reason == RPC_BYE_CLONE)
+    if (identity_is_void(m))
+        return;
+    if (bye->reason == RPC_BYE_CLONE) {
+        m->clone_refused_ms = m->clone_refused_ms ? m->clone_refused_ms : m->now_ms;
         clone_note(m, &bye->address, true);
+    }
+    if (bye->reason == RPC_BYE_RESTORED)
+        own_store_on_refusal(m, bye->run);
     if (bye->reason != RPC_BYE_OUTDATED || bye->epoch < m->conf.epoch || bye->epoch > UINT32_MAX)
         return;
     LOG(m->conf.log, LOG_WARNING,
@@ -242,7 +280,12 @@ bool identity_is_taken(const struct mesh *m)
     for (uint32_t i = 0; i < m->peers_end; i++)
         if (peer_is_reachable(m->peers[i]))
             return false;
-    return m->clone.is_first && is_recent(m, m->clone_met_ms);
+    return m->is_clone || (m->clone.is_first && is_recent(m, m->clone_met_ms));
+}
+
+bool identity_is_void(const struct mesh *m)
+{
+    return m->is_clone || m->is_outdated;
 }
 
 void identity_info(const struct mesh *m, struct mesh_info *out)
@@ -252,7 +295,8 @@ void identity_info(const struct mesh *m, struct mesh_info *out)
     for (const struct stranger *s = m->strangers; s < m->strangers + MESH_STRANGERS_MAX; s++)
         if (is_recent(m, s->met_ms))
             out->strangers[out->strangers_n++] = s->at;
-    if (is_recent(m, m->clone_met_ms))
+    out->was_outdated = !node_id_is_zero(&m->conf.former_id) && m->now_ms - m->start_ms < OUTDATED_NOTICE_MS;
+    if (m->is_clone || is_recent(m, m->clone_met_ms))
         out->clone = (struct mesh_clone_info){m->clone.addr, identity_is_taken(m)};
 }
 

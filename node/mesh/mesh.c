@@ -5,6 +5,8 @@
 #include "node/mesh/clocks.h"
 #include "node/mesh/identity.h"
 #include "node/mesh/mesh_i.h"
+#include "node/mesh/own_store.h"
+#include "node/mesh/peer_stores.h"
 #include "proto/base/check.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
@@ -80,6 +82,8 @@ struct mesh *mesh_new(const struct mesh_conf *conf, uint64_t mono_ms, uint64_t w
     wills_init(m);
     peers_recall(m);
     mesh_clocks_tick(m);
+    peer_stores_init(m);
+    own_store_init(m);
     return m;
 }
 
@@ -95,6 +99,7 @@ void mesh_free(struct mesh *m)
     barriers_fini(m);
     fences_fini(m);
     dial_fini(m);
+    peer_stores_fini(m);
     for (uint32_t i = 0; i < m->peers_end; i++)
         if (m->peers[i])
             peer_free(m, m->peers[i]);
@@ -257,6 +262,8 @@ void mesh_tick(struct mesh *m)
     peers_meet_step(m);
     mesh_clocks_tick(m);
     identity_tick(m);
+    own_store_tick(m);
+    peer_stores_tick(m);
     ids_step(m);
     wills_step(m);
     drain_tick(m);
@@ -286,8 +293,10 @@ void mesh_flush(struct mesh *m)
         if (p->wire)
             routes_sync_send(m, p);
         peer_room_update(m, p);
-        if (p->wire && link_has_out(&p->link))
+        if (p->wire && link_has_out(&p->link)) {
+            own_store_tell(m, p);
             peer_mark_dirty(m, p);
+        }
     }
     barriers_step(m);
     fences_step(m);
@@ -317,6 +326,7 @@ void mesh_leave(struct mesh *m)
         return;
     m->is_leaving = true;
     m->leave_ms = m->now_ms;
+    peer_stores_save(m);
     members_leave(m->members, m->now_ms);
 }
 

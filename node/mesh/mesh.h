@@ -17,6 +17,7 @@
 #include "node/core/node.h"
 #include "node/core/partition/cluster_id.h"
 #include "node/core/partition/key.h"
+#include "node/core/roam/outdated.h"
 #include "node/kit/skew.h"
 #include "proto/base/list.h"
 #include "proto/rpc/net_addr.h"
@@ -33,6 +34,8 @@ struct mesh_restart {
     uint64_t epoch_above;
     struct partition_key key;
     struct cluster_id cluster; /* counts only with is_moving */
+    struct outdated outdated;
+    struct node_id former_id; /* with an outdated store */
 };
 
 /* Durations in milliseconds. */
@@ -45,6 +48,7 @@ struct mesh_conf {
     struct cluster_id cluster_id;                               /* as stored */
     void (*restart)(void *ctx, const struct mesh_restart *how); /* may be NULL */
     void *restart_ctx;
+    struct node_id former_id;  /* that the last run has given up with its outdated store; else zeros */
     struct net_addr advertise; /* where others reach us, UDP and TCP */
     const char *mqtt_address;  /* host:port for Server Reference; "": none */
     bool has_seeds;            /* there are others, perhaps: see mesh_seeds_set() */
@@ -212,6 +216,7 @@ struct mesh_info {
     uint32_t strangers_n;
     bool awaits_merge; /* a node of another cluster is about to start again as a member of this one */
     struct mesh_clone_info clone;
+    bool was_outdated; /* the node has lately given up an outdated store */
     bool is_held;
     bool is_ready;
     bool retained_complete;  /* the other nodes' retained messages are here, or nobody waits for them */

@@ -30,7 +30,8 @@ struct peer {
     uint32_t number; /* 0..PEERS_MAX - 1 */
     uint32_t life;   /* grows each time the conversation begins anew */
     struct node_id id;
-    uint64_t epoch, start; /* as in its HELLO */
+    uint64_t epoch, start;  /* as in its HELLO */
+    uint64_t position_told; /* of this node's store, on the latest connection */
     char name[MEMBER_NAME_MAX];
     struct net_addr addr;
     bool is_forgotten;
@@ -164,6 +165,11 @@ struct mesh {
     struct stranger strangers[MESH_STRANGERS_MAX];
     struct mesh_clone_info clone;
     uint64_t clone_met_ms, merging_met_ms;
+    uint64_t clone_refused_ms;  /* when a peer has first refused this node as a clone; 0: never */
+    bool has_met_original;      /* a node with this id that has run for longer */
+    bool is_clone, is_outdated; /* either one lasts until the node stops */
+    uint64_t heard_ms;          /* wall clock: when bytes last came over any link */
+    struct peer_stores *peer_stores;
 
     /* client ids */
     struct arbiter *arbiter;

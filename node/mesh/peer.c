@@ -3,6 +3,8 @@
 
 #include "node/core/roam/old_debts.h"
 #include "node/core/note.h"
+#include "node/mesh/own_store.h"
+#include "node/mesh/peer_stores.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 
@@ -332,6 +334,7 @@ void peer_on_link(struct mesh *m, struct peer *p, struct wire *w, enum link_resu
     p->dial_wait_ms = m->conf.redial_ms;
     p->leave_ms = 0;
     m->had_contact = true;
+    own_store_on_link(m, p);
     peers_contact(m);
     peer_live(m, p);
     if (has_gap)
@@ -350,6 +353,7 @@ void peer_on_unlink(struct mesh *m, struct peer *p, const char *why)
     set_absent(m, p, true);
     p->wire = NULL;
     link_detach(&p->link);
+    peer_stores_save(m);
     forward_on_unlink(m, p);
     __atomic_add_fetch(&m->view->link_changes, 1, __ATOMIC_RELAXED);
     p->link_ms = m->wall_ms;

@@ -2,6 +2,7 @@
 #include "node/mesh/mesh_i.h"
 #include "node/mesh/clocks.h"
 #include "node/mesh/identity.h"
+#include "node/mesh/peer_stores.h"
 
 #include "proto/base/check.h"
 #include "proto/base/hash.h"
@@ -92,10 +93,7 @@ static void hello_send(struct wire *w)
                           .address = self->addr,
                           .is_draining = self->is_draining};
     mesh_clocks_hello_fill(w, &h);
-    identity_describe(m, &h);
-    rpc_buf_reset(&m->scratch);
-    rpc_hello_put(&m->scratch, &h);
-    early_push(w, RPC_HELLO, rpc_buf_bytes(&m->scratch));
+    early_push(w, RPC_HELLO, identity_hello_put(m, h));
 }
 
 void wire_init(struct wire *w, struct mesh *m, enum wire_side side, const struct net_addr *addr)
@@ -106,7 +104,10 @@ void wire_init(struct wire *w, struct mesh *m, enum wire_side side, const struct
     list_init(&w->dirty_link);
     if (side == WIRE_DIALED)
         dial_is_over(m, addr);
-    hello_send(w);
+    if (identity_is_void(m))
+        wire_close(w, "this node has no id of its own");
+    else
+        hello_send(w);
 }
 
 /* Of two connections between the same nodes the one that the smaller id dialled stays; of two that one node
@@ -141,15 +142,12 @@ static void resume_send(struct wire *w)
 }
 
 /* Refuses the peer if its id is in doubt, and tells it why. */
-static bool is_peer_refused(struct wire *w, const struct peer *p, const struct rpc_hello *h)
+static bool is_peer_refused(struct wire *w, const struct rpc_hello *h)
 {
     struct mesh *m = w->mesh;
-    struct rpc_bye bye;
-    const char *conflict = identity_node_conflict(m, p, h, &bye);
+    const char *conflict = identity_node_conflict(m, h);
     if (!conflict)
         return false;
-    rpc_buf_reset(&m->scratch);
-    rpc_bye_put(&m->scratch, &bye);
     early_push(w, RPC_BYE, rpc_buf_bytes(&m->scratch));
     refuse(w, conflict);
     return true;
@@ -200,13 +198,13 @@ static void on_hello(struct wire *w, struct bytes body)
         refuse(w, conflict);
         return;
     }
+    if (is_peer_refused(w, &h))
+        return;
     struct peer *p = peer_get(m, &h.node_id);
     if (!p) {
         refuse(w, "too many nodes");
         return;
     }
-    if (is_peer_refused(w, p, &h))
-        return;
     if (!is_wanted(w, p)) {
         wire_close(w, "there is a connection already");
         return;
@@ -301,6 +299,7 @@ static void on_control(struct wire *w, unsigned op, struct bytes body)
             transfers_hear(w, body.p[0]);
         if (body.n == 8) /* older nodes send none */
             mesh_stamp_see(w->mesh, be64_get(body.p));
+        peer_stores_hear(w->mesh, w->peer, body);
         break;
     case RPC_BYE:
         wire_close(w, "it said goodbye");

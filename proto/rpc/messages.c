@@ -33,6 +33,7 @@ void rpc_hello_put(struct rpc_buf *b, const struct rpc_hello *m)
     p.has_booted = m->has_booted;
     p.date_ahead_ms = m->date_ahead_ms;
     p.is_date_agreed = m->is_date_agreed;
+    p.runs = rpc_data(m->runs);
     rpc_pack(b, &p.base);
     free(p.cluster);
     free(p.name);
@@ -61,6 +62,7 @@ bool rpc_hello_read(struct rpc_hello *m, struct bytes body, struct rpc_arena *a)
                             .has_booted = p->has_booted,
                             .date_ahead_ms = p->date_ahead_ms,
                             .is_date_agreed = p->is_date_agreed,
+                            .runs = rpc_view(p->runs),
                             .is_draining = p->is_draining,
                             .time_ms = p->time_ms,
                             .stamp = p->stamp};
@@ -77,6 +79,7 @@ void rpc_bye_put(struct rpc_buf *b, const struct rpc_bye *m)
     net_addr_put(address, &m->address);
     p.reason = m->reason;
     p.epoch = m->epoch;
+    p.run = rpc_data(m->run);
     p.address = rpc_data(bytes_of(address, sizeof address));
     rpc_pack(b, &p.base);
 }
@@ -86,7 +89,7 @@ bool rpc_bye_read(struct rpc_bye *m, struct bytes body, struct rpc_arena *a)
     const Covey__Rpc__Bye *p = rpc_unpack(&covey__rpc__bye__descriptor, body, a);
     if (!p)
         return false;
-    *m = (struct rpc_bye){.reason = p->reason, .epoch = p->epoch};
+    *m = (struct rpc_bye){.reason = p->reason, .epoch = p->epoch, .run = rpc_view(p->run)};
     return net_addr_read(&m->address, rpc_view(p->address));
 }
 

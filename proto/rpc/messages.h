@@ -53,6 +53,7 @@ struct rpc_hello {
     uint64_t start, up_ms;
     uint64_t date_ahead_ms;
     bool is_date_agreed, has_booted;
+    struct bytes runs;
 };
 void rpc_hello_put(struct rpc_buf *b, const struct rpc_hello *m);
 bool rpc_hello_read(struct rpc_hello *m, struct bytes body, struct rpc_arena *a);
@@ -62,11 +63,13 @@ enum rpc_bye_reason {
     RPC_BYE_NONE,
     RPC_BYE_OUTDATED, /* the receiver has had this epoch or a higher one before */
     RPC_BYE_CLONE,    /* the sender is linked to another node with the receiver's id */
+    RPC_BYE_RESTORED, /* the receiver's store lacks commits of which the sender has heard */
 };
 struct rpc_bye {
     uint32_t reason;
     uint64_t epoch;
     struct net_addr address;
+    struct bytes run;
 };
 void rpc_bye_put(struct rpc_buf *b, const struct rpc_bye *m);
 bool rpc_bye_read(struct rpc_bye *m, struct bytes body, struct rpc_arena *a);

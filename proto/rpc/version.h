@@ -63,6 +63,11 @@ static inline bool rpc_features_have_0_4(uint64_t features)
     return !(~features & (RPC_FEATURE_FORMAT_3 | RPC_FEATURE_CLIENT_ATTRS | RPC_FEATURE_HISTORIES));
 }
 
+static inline bool rpc_features_have_0_5(uint64_t features)
+{
+    return features & RPC_FEATURE_BLOB_PARTS;
+}
+
 /* Release 0.4.0 would give a tenant's session, or a history, to any client that comes with its id. */
 static inline bool rpc_features_trust_prefixes(uint64_t features)
 {

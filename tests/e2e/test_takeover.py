@@ -18,7 +18,7 @@ def figure(nodes: Iterable[Node], command: str, name: str) -> int:
     return sum(int(value) for key, _, value in rows if key.strip() == name)
 
 
-class Takeover(PartitionCase):
+class TakeoverCase(PartitionCase):
     def with_rule(self, **settings: object) -> tuple[Cluster, Receiver]:
         """Three nodes with a rule for t/#, whose server is away."""
         receiver = Receiver(self)
@@ -47,6 +47,8 @@ class Takeover(PartitionCase):
         watcher.publish("$delayed/1/later/end", b"end", 2)
         self.assertEqual(watcher.recv_publish(timeout=60).payload, b"end")
 
+
+class Takeover(TakeoverCase):
     def test_a_node_that_stays_away(self) -> None:
         nodes, receiver = self.with_rule(takeover_delay="1s")
         watcher, publisher = self.watcher(nodes[1]), self.connected(nodes[0])

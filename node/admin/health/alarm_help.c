@@ -142,6 +142,17 @@ const struct alarm_help health_alarms[] = {
             "image. The cluster refuses the one that came later, and its /readyz answers 503.",
             "Stop the node with the copy, empty its data directory, and start it again.",
         },
+    [ALARM_STORE_OUTDATED] =
+        {
+            "Cluster",
+            "store_outdated",
+            LEVEL_HINT,
+            "The node's data directory was older than the cluster knew it, as after the restore of a "
+            "snapshot. The node has dropped its outdated records, and has rejoined with a new id. The alarm "
+            "ends after a day, or with a restart.",
+            "Nothing, if the disk was restored. Otherwise check it: it has lost writes that it had "
+            "confirmed.",
+        },
     [ALARM_OTHER_CLUSTER] =
         {
             "Cluster",

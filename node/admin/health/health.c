@@ -221,6 +221,10 @@ static void identity_judge(const struct mesh_info *info, struct health *h)
         health_add(h, (struct health_finding){.alarm = &health_alarms[ALARM_OTHER_CLUSTER]},
                    "The node at %s belongs to another cluster. Both have sessions, so they refuse each other",
                    net_addr_text(text, &info->strangers[0]));
+    if (info->was_outdated)
+        health_add(
+            h, (struct health_finding){.alarm = &health_alarms[ALARM_STORE_OUTDATED]},
+            "The data directory came from an old snapshot. The node has rejoined with the cluster's data");
     if (info->clone.addr.port)
         health_add(
             h,

@@ -3,6 +3,7 @@
 
 #include "node/damage/damage_list.h"
 #include "node/admin/replica/stored_state.h"
+#include "node/core/roam/runs.h"
 #include "node/file/file_replace.h"
 #include "node/replication/io/replication.h"
 #include "proto/base/clock.h"
@@ -178,6 +179,15 @@ static void member_prepare(struct salvage *s, struct text *report)
         text_add(report, "Only this node had its local sessions, if there were any.\n");
 }
 
+/* The new store has a lower position, so its runs would make it look restored from a snapshot. */
+static void runs_drop(struct salvage *s)
+{
+    struct store_batch b = {0};
+    store_batch_del(&b, STORE_META, bytes_str(RUNS_KEY));
+    salvage_apply(s, &b);
+    store_batch_fini(&b);
+}
+
 /* ---- the salvage ---- */
 
 static enum err result_note(struct node_salvage *n, enum err e)
@@ -203,6 +213,7 @@ enum err node_salvage_plan(struct node_salvage *n, const struct config *conf)
     salvage_bad_blocks_tell(&n->report);
     if (may_lack_access)
         salvage_access_close(n->store, conf->node.data_dir, &n->report);
+    runs_drop(n->store);
     if (n->is_member)
         member_prepare(n->store, &n->report);
     if (n->is_member && may_lack_access)

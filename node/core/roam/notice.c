@@ -18,8 +18,6 @@
 
 #include <stdlib.h>
 
-#define NOTICE_PREFIX "notice/"
-
 enum {
     NOTICE_HEAD_BYTES = 1 + 8,
     NOTICES_BYTES_MAX = 64 << 20, /* of a node */

@@ -14,6 +14,8 @@
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
 
+#define NOTICE_PREFIX "notice/"
+
 struct node;
 struct notices;
 struct peer_query;

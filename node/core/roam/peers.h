@@ -11,6 +11,13 @@
 
 enum { PEERS_MAX = 64 /* other nodes */, PEER_SLOTS = 64 /* sets of routes, see routes.h */ };
 
+/* Whether the node may act on what its own store has, see runs.h. */
+enum store_verdict {
+    VERDICT_ACCEPTED, /* by a peer, or none has answered in time */
+    VERDICT_AWAITED,  /* in this run or, if the store is outdated, in the next one */
+    VERDICT_SET_BACK, /* the node's memory is from a snapshot too, so its connections have ended long ago */
+};
+
 struct peers {
     uint64_t slots_live;         /* slots whose routes count: of peers that live */
     uint64_t slots_away;         /* of dead peers: the routes of their local persistent sessions */
@@ -41,9 +48,11 @@ struct peers {
     uint64_t shards_with_histories; /* that run a history or have a definition; written by the shards */
     uint64_t absent;                /* peers without a link */
     uint64_t has_drain; /* not 0: a drain has begun, and a load balancer may close this node's connections */
-    uint32_t is_draining;  /* clients are told to go to another node */
-    uint32_t is_held;      /* and no message is taken: the sessions are being copied to another cluster */
-    uint64_t disk_wait_ms; /* written by shard 0 */
+    uint32_t is_draining;   /* clients are told to go to another node */
+    uint32_t is_held;       /* and no message is taken: the sessions are being copied to another cluster */
+    uint64_t disk_wait_ms;  /* written by shard 0 */
+    uint64_t store_verdict; /* enum store_verdict */
+    uint64_t restored_ms; /* not 0: the mirror is newer than the store, see outdated.h; written by shard 0 */
     uint64_t owed_n[PEERS_MAX]; /* messages that an earlier release has kept for the peer, see old_debts.h */
     uint64_t owed_bytes[PEERS_MAX];
     uint64_t sent[PEERS_MAX],
@@ -93,6 +102,11 @@ static inline uint32_t peers_link_changes(const struct peers *p)
 static inline bool peers_is_held(const struct peers *p)
 {
     return __atomic_load_n(&p->is_held, __ATOMIC_ACQUIRE) != 0;
+}
+/* Whether stored wills, delayed messages and requests have to wait, because they may be from a snapshot. */
+static inline bool peers_doubt_store(const struct peers *p)
+{
+    return peers_get(&p->store_verdict) != VERDICT_ACCEPTED;
 }
 static inline bool peers_has_old(const struct peers *p)
 {

@@ -395,6 +395,10 @@ void session_on_timer(struct session *s)
         wheel_set(&s->shard->session_wheel, &s->timer, session_partition(s)->reopened_ms + REOPEN_PAUSE_MS);
         return;
     }
+    if (!s->partition && session_has_end_to_report(s) && peers_doubt_store(&s->shard->node->peers)) {
+        wheel_set(&s->shard->session_wheel, &s->timer, s->shard->now_ms + WHEEL_TICK_MS);
+        return;
+    }
     if (s->is_in_doubt)
         return;
     if (s->partition && session_has_end_to_report(s) && !partition_lead_check(session_partition(s)))

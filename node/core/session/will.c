@@ -114,6 +114,8 @@ bool wills_are_unsent(const struct shard *sh)
 void will_publish(struct session *s)
 {
     struct shard *sh = s->shard;
+    if (peers_get(&sh->node->peers.store_verdict) == VERDICT_SET_BACK)
+        will_drop(s);
     struct will *w = s->will;
     if (!w)
         return;

@@ -6,6 +6,7 @@
 #include "node/rules/connectors/renewal.h"
 #include "node/rules/connectors/stored_queue.h"
 #include "node/rules/connectors/window.h"
+#include "node/core/roam/peers.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
@@ -377,6 +378,8 @@ static void round_run(struct sender *r)
     usleep(GATHER_US); /* all actions share the condvar, which may fire thousands of times a second */
 }
 
+enum { DOUBT_US = 20000 };
+
 static void *run(void *arg)
 {
     struct sender *r = arg;
@@ -394,7 +397,10 @@ static void *run(void *arg)
     }
     while (!is_stopping(r)) {
         sender_monitor_log(&r->monitor);
-        round_run(r);
+        if (peers_doubt_store(node_peers(r->conf.node)))
+            usleep(DOUBT_US);
+        else
+            round_run(r);
         r->instance = renewal_run(&r->renewal, r->conf.type, &conf, r->instance);
         sender_monitor_renewal_set(&r->monitor, r->renewal.error);
         if (r->conf.type->keep_alive)

@@ -80,6 +80,7 @@ static void entry_apply(struct applying *a, const struct piece_entry *e)
         row_compare(a, e);
         break;
     case PIECE_FROM:
+    case PIECE_RUNS:
     case PIECE_OPS:
         break;
     }
@@ -120,6 +121,33 @@ static void on_committed(struct shard *sh, void *arg, enum reason code)
     free(w);
 }
 
+/* Takes the owner's runs from the head of its piece. Returns the stored run if they lack it, and else
+ * nothing. */
+static struct bytes owner_runs_take(const struct applying *a, struct cursor *c, struct node_runs *runs)
+{
+    struct cursor at = *c;
+    struct piece_entry e;
+    struct copy_key room;
+    struct node_run heard;
+    struct bytes stored, none = bytes_of(NULL, 0);
+    runs->n = 0;
+    if (!piece_entry_take(&at, &e) || e.op != PIECE_RUNS || !node_runs_read(runs, e.value))
+        return none;
+    *c = at;
+    const bool is_known =
+        store_get(a->p->reader, STORE_META, tombstone_key(&room, a->owner, none), &stored) == OK &&
+        node_run_read(&heard, stored);
+    return is_known && node_runs_lack(runs, &heard) ? stored : none;
+}
+
+static void owner_run_put(const struct applying *a, const struct node_run *run)
+{
+    struct copy_key key;
+    uint8_t value[NODE_RUN_BYTES];
+    store_batch_put(&a->p->persist.ops, STORE_META, tombstone_key(&key, a->owner, bytes_of(NULL, 0)),
+                    node_run_put(value, run));
+}
+
 void copies_on_piece(struct shard *sh, const struct shard_message *m)
 {
     struct partition *p = partition_led(sh->partitions, &m->mirror.to);
@@ -130,13 +158,23 @@ void copies_on_piece(struct shard *sh, const struct shard_message *m)
         REPLY(sh, m, mirrored, .result = MIRRORED_AGAIN);
         return;
     }
+    struct node_runs runs;
+    const struct bytes lacked = owner_runs_take(&a, &c, &runs);
+    if (lacked.n) {
+        REPLY(sh, m, mirrored, .result = MIRRORED_OUTDATED, .tombstones = lacked);
+        store_read_end(p->reader);
+        return;
+    }
+    /* An empty piece asks for the tombstones, of which a deposed leader may lack some. */
+    p->must_commit |= !cursor_left(&c);
+    const uint32_t ops_before = p->persist.ops.ops;
     a.shift_ms = partition_time_ms(p) - m->mirror.owner_ms;
     for (struct piece_entry e; a.result != MIRRORED_AGAIN && piece_entry_take(&c, &e);)
         entry_apply(&a, &e);
     store_read_end(p->reader);
     const struct answer_wait w = {p->lead, a.owner, SENDER_OF(m),
                                   cursor_left(&c) ? MIRRORED_AGAIN : a.result};
-    /* An empty piece asks for the tombstones, of which a deposed leader may lack some. */
-    p->must_commit |= !m->mirror.entries.n;
+    if (runs.n && p->persist.ops.ops > ops_before)
+        owner_run_put(&a, &runs.v[runs.n - 1]);
     persist_wait(&p->persist, pending_new_call(on_committed, free, mem_dup(&w, sizeof w)));
 }

@@ -13,6 +13,7 @@
 #include "node/core/session/session.h"
 #include "node/core/shard_i.h"
 #include "proto/base/mem.h"
+#include "proto/rpc/version.h"
 
 enum { NO_ROOM_PAUSE_MS = 1000 };
 
@@ -144,11 +145,22 @@ void mirror_put(struct shard *sh, struct publication *p, enum store_table table,
 
 /* ---- pieces ---- */
 
+static void runs_entry_add(const struct shard *sh, uint32_t peer, struct buffer *out)
+{
+    struct node_runs runs;
+    uint8_t room[NODE_RUNS_BYTES_MAX];
+    node_runs_get(sh->node, &runs);
+    if (runs.n && (peer == LINK_SELF || rpc_features_have_0_5(sh->partitions->links[peer].features)))
+        piece_entry_add(out, &(struct piece_entry){.op = PIECE_RUNS,
+                                                   .table = STORE_DELAYED,
+                                                   .value = node_runs_put(room, &runs)});
+}
+
 static void piece_send(struct shard *sh)
 {
     struct mirror *m = mirror_of(sh);
     const uint32_t peer = leader_link(sh, m->partition);
-    if (m->end.id || peer == LINKS || sh->now_ms < m->pause_until_ms)
+    if (m->end.id || peer == LINKS || sh->now_ms < m->pause_until_ms || peers_doubt_store(&sh->node->peers))
         return;
     const uint64_t group_id = sh->partitions->leaders[m->partition].lead.group_id;
     if (group_id != m->group_id) {
@@ -167,8 +179,25 @@ static void piece_send(struct shard *sh)
     }
     m->end =
         (struct endpoint){.id = shard_random(sh) | 1, .peer = (uint8_t)peer, .to = (uint8_t)m->partition};
+    struct buffer entries = {0};
+    runs_entry_add(sh, peer, &entries);
+    buffer_put(&entries, buffer_bytes(&m->piece));
     SEND(sh, &m->end, mirror, .to = leadership_known(sh, m->partition), .owner_ms = sh->wall_ms,
-         .entries = buffer_bytes(&m->piece));
+         .entries = buffer_bytes(&entries));
+    buffer_fini(&entries);
+}
+
+/* The mesh then restarts the node. */
+static void outdated_report(struct shard *sh, struct bytes run)
+{
+    struct node_runs runs;
+    struct node_run heard;
+    node_runs_get(sh->node, &runs);
+    if (!node_run_read(&heard, run) || !node_runs_lack(&runs, &heard))
+        return;
+    const struct node_run *first = node_runs_first_restored(&runs, &heard);
+    mirror_of(sh)->is_in_doubt = true;
+    __atomic_store_n(&sh->node->peers.restored_ms, first ? first->own_ms : sh->wall_ms, __ATOMIC_RELEASE);
 }
 
 /* The next pieces have these deletions, which remove the tombstones. */
@@ -187,7 +216,9 @@ void mirror_on_answer(struct shard *sh, const struct shard_message *answer)
     if (!m || answer->id != m->end.id || answer->peer != m->end.peer)
         return;
     m->end.id = 0;
-    if (answer->mirrored.result == MIRRORED_AGAIN) {
+    if (answer->mirrored.result == MIRRORED_OUTDATED)
+        outdated_report(sh, answer->mirrored.tombstones);
+    if (answer->mirrored.result == MIRRORED_AGAIN || answer->mirrored.result == MIRRORED_OUTDATED) {
         m->pause_until_ms = sh->now_ms + WHEEL_TICK_MS;
         return;
     }
@@ -256,6 +287,8 @@ void mirror_end_turn(struct shard *sh)
 bool mirror_is_in_doubt(const struct shard *sh)
 {
     const struct mirror *m = mirror_of(sh);
+    if (peers_doubt_store(&sh->node->peers))
+        return true;
     return m && (m->is_in_doubt || was_away(sh)) && (leader_link(sh, m->partition) != LINKS || !is_alone(sh));
 }
 

@@ -11,7 +11,8 @@
  *     key    be64 owner | the original's key
  *     value  be64 what turns the owner's time into the partition's | the original's value
  *
- * A delayed message that was taken over leaves a tombstone in STORE_META: "taken/" | the key of its copy. */
+ * A delayed message that was taken over leaves a tombstone in STORE_META: "taken/" | the key of its copy.
+ * Under "taken/" | be64 owner is the owner's run (roam/runs.h) as of the last change of its copies. */
 
 #include "node/core/partition/state.h"
 #include "proto/base/hash.h"
@@ -25,14 +26,16 @@ enum piece_op {
     /* A comparison lists the rows of a table in order, and so also says which rows are not there. */
     PIECE_FROM, /* the list begins behind this key, or with an empty key at the table's start */
     PIECE_NEXT,
-    PIECE_END, /* of the table */
+    PIECE_END,  /* of the table */
+    PIECE_RUNS, /* the first entry, for leaders from 0.5.0 on: its value is the owner's list of runs */
     PIECE_OPS,
 };
 
 enum piece_result_code {
     MIRRORED_DONE,
-    MIRRORED_AGAIN,   /* the piece was not applied to its end */
-    MIRRORED_NO_ROOM, /* only its deletions were applied */
+    MIRRORED_AGAIN,    /* the piece was not applied to its end */
+    MIRRORED_NO_ROOM,  /* only its deletions were applied */
+    MIRRORED_OUTDATED, /* nothing was applied; in place of tombstones comes the run that the owner lacks */
 };
 
 struct piece_entry {

@@ -12,11 +12,9 @@
 #include "storage/pieces.h"
 #include "storage/walk.h"
 
-#define LOCAL_PREFIX "outbox/"
-
 enum {
     NUMBERS_BYTES = 16,
-    LOCAL_HEAD_BYTES = sizeof LOCAL_PREFIX - 1 + 1 + 8,
+    LOCAL_HEAD_BYTES = sizeof OUTBOX_LOCAL_PREFIX - 1 + 1 + 8,
     KEY_BYTES_MAX = LOCAL_HEAD_BYTES + NUMBERS_BYTES,
     BYTES_A_RECORD = 1024, /* copying so many costs about as much as loading a record */
     TRAILER_BYTES_MAX = 8 + 1,
@@ -66,7 +64,7 @@ static struct bytes key_of(uint8_t key[KEY_BYTES_MAX], const struct source *s, c
 {
     uint8_t *at = key;
     if (!s->partition) {
-        at = bytes_put(at, bytes_str(LOCAL_PREFIX));
+        at = bytes_put(at, bytes_str(OUTBOX_LOCAL_PREFIX));
         *at++ = (uint8_t)s->shard->number;
         at = be64_put(at, s->incarnation);
     }
@@ -345,7 +343,7 @@ enum err outbox_load_slice(struct source *s, struct outbox_place *at, int32_t *w
  * a change of the number of workers it also takes the records of shards that are gone. */
 enum err outbox_load(struct source *s, struct store_reader *reader, outbox_fn *fn)
 {
-    struct store_walk w = {.reader = reader, .table = STORE_META, .prefix = bytes_str(LOCAL_PREFIX)};
+    struct store_walk w = {.reader = reader, .table = STORE_META, .prefix = bytes_str(OUTBOX_LOCAL_PREFIX)};
     struct shard *sh = s->shard;
     for (bool is_first = true; store_walk_next(&w);) {
         const uint8_t *head = w.key.p + w.prefix.n;

@@ -17,6 +17,8 @@
 #include "node/core/partition/state.h"
 #include "storage/walk.h"
 
+#define OUTBOX_LOCAL_PREFIX "outbox/"
+
 struct msg;
 
 struct destinations {
