@@ -20,6 +20,7 @@ covey_library(NAME sim_world SOURCES
   world_faults.c
   world_net.c
   world_node.c
+  world_old_disk.c
   world_partitions.c
   world_pipe.c
   world_raft.c

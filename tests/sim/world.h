@@ -46,6 +46,7 @@ struct world_timers {
     uint32_t blob_bytes, journal_cost;                                        /* as in struct node_conf */
     uint32_t election_ms, lead_back_ms, log_bytes;                            /* see struct multiraft_conf */
     bool has_rounds;
+    bool has_old_disks; /* see world_old_disk.h */
     struct payload_conf payloads;
     uint32_t stall_ms; /* a slow reader stops so long within a large payload */
 };

@@ -6,6 +6,7 @@
 
 #include "node/mesh/mesh.h"
 #include "tests/sim/world.h"
+#include "tests/sim/world_old_disk.h"
 
 enum { PIPES_MAX = 128, BOOT_WALL_MS = 1700000000, STOP_MS = 1200 };
 
@@ -30,6 +31,7 @@ struct world_node {
     uint64_t epoch;
     uint64_t starts; /* with all its disks */
     uint32_t wipes;
+    struct old_disk old_disk;
     struct net_addr addr;
     uint64_t stalled_until_ms;
     int64_t clock_ms; /* what the wall clock is off */

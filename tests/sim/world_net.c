@@ -39,6 +39,7 @@ void net_mesh_start(struct world_node *n)
     mc.seed = world_random(w, UINT64_MAX) | 1;
     mc.log = &n->log;
     mc.ring_bytes_max = 1 << 20;
+    old_disk_mesh_tune(n, &mc);
     if (w->mesh_tune)
         w->mesh_tune(&mc);
     n->mesh = mesh_new(&mc, w->now_ms, world_node_own_ms(n));
@@ -210,6 +211,8 @@ static void end_turn(struct world *w, struct stream *s, unsigned k)
         wire_feed(&e->wire, bytes_of(piece.p, piece.n));
         wbuf_free(&piece);
     }
+    if (e->wire.state == WIRE_CLOSING && w->timers.has_old_disks && !s->is_broken)
+        end_write(w, s, k); /* the BYE */
     if (e->wire.state == WIRE_CLOSING || (s->is_broken && !e->in.n)) {
         end_drop(e);
         s->is_broken = true;

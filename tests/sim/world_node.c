@@ -112,6 +112,7 @@ void world_node_start(struct world_node *n, uint32_t shards)
     const uint32_t shards_before = n->shards;
     n->shards = shards == SHARDS_MIXED ? mixed[world_random(w, array_len(mixed))] : shards;
     world_trace(w, "node %u has %u shards", n->number, n->shards);
+    const struct node_runs runs = old_disk_boot(n);
     const struct own_time_start start = time_begin(n);
     struct node_conf nc = {.name = n->name,
                            .version = "0",
@@ -124,6 +125,7 @@ void world_node_start(struct world_node *n, uint32_t shards)
                            .id = id_of(n),
                            .partitions = partitions_of(n),
                            .epoch = ++n->epoch,
+                           .runs = runs,
                            .is_clustered = w->nodes_n > 1,
                            .flush_interval_ms = w->flush_ms,
                            .settings = &n->settings,
@@ -178,6 +180,7 @@ void world_node_fini(struct world_node *n)
 {
     world_node_drop(n);
     store_close(n->store);
+    old_disk_fini(&n->old_disk);
     for (unsigned i = 0; i < SIM_SHARDS_MAX; i++)
         store_batch_fini(&n->commits[i].batch);
     store_batch_fini(&n->deferred);
@@ -349,6 +352,7 @@ void world_node_turn(struct world_node *n)
         return;
     mesh_turn(n);
     replicas_turn(n);
+    old_disk_turn(n);
 }
 
 bool world_node_is_busy(const struct world_node *n)

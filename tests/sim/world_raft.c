@@ -223,8 +223,9 @@ static void events_pass(struct raft_node *r)
 {
     struct multiraft_event event;
     while (multiraft_event_take(r->raft, &event)) {
-        CHECK(event.kind != MULTIRAFT_SET_ASIDE && event.kind != MULTIRAFT_REBUILD &&
-              event.kind != MULTIRAFT_SUPERSEDED);
+        r->node->old_disk.is_set_aside_due |= event.kind == MULTIRAFT_SET_ASIDE;
+        CHECK((event.kind != MULTIRAFT_SET_ASIDE || r->node->old_disk.own) &&
+              event.kind != MULTIRAFT_REBUILD && event.kind != MULTIRAFT_SUPERSEDED);
         r->node->world->raft->leaderships += event.kind == MULTIRAFT_LEAD;
         leads_on_event(&r->leads, &event);
     }

@@ -14,7 +14,7 @@
 static const char usage[] =
     "covey-sim-partitions [--from SEED] [--seeds N] [--seconds N] [--trace]\n"
     "                     [--nodes N] [--partitions N] [--mixed-shards] [--no-ids] [--blobs] [--histories]\n"
-    "                     [--imports | --breaks | --handovers | --mirrors | --sick]\n"
+    "                     [--imports | --breaks | --handovers | --mirrors | --sick] [--old-disks]\n"
     "\n"
     "Replicated sessions on Raft under random faults. The seed chooses the number of nodes, the\n"
     "timers, cluster.without_majority, and which kinds of faults there are: changes of leaders;\n"
@@ -30,6 +30,7 @@ static const char usage[] =
     "With --breaks the only faults are broken connections between nodes, which double nothing.\n"
     "With --handovers leaders only hand over, which loses and doubles nothing with any QoS.\n"
     "With --mirrors there are delayed messages, and requests for a server that comes and goes.\n"
+    "With --old-disks most faults are those of nodes, and a lost disk is restored from a snapshot.\n"
     "With --sick one node is full, slow, dead or has a wrong clock, or one link is cut, for 25 s.\n";
 
 enum {
@@ -49,7 +50,7 @@ struct run run;
 static struct {
     uint64_t nodes; /* 0: by the seed */
     uint64_t partitions, seconds;
-    bool has_mixed_shards, has_no_ids, has_histories, has_blobs;
+    bool has_mixed_shards, has_no_ids, has_histories, has_blobs, has_old_disks;
 } options = {.partitions = WORLD_PARTITIONS, .seconds = TRAFFIC_SECONDS};
 
 /* One node is in trouble at a time, or two of five or more. */
@@ -88,7 +89,7 @@ static void node_trouble(uint32_t node, uint32_t other)
     struct world *w = run.world;
     /* Local sessions and local outboxes have one disk. */
     const bool may_wipe = run.stage == STAGE_REPLICATED && !w->serves && world_is_safe(w);
-    uint64_t what = world_random(w, 3);
+    uint64_t what = world_random(w, options.has_old_disks ? 6 : 3);
     if (what == 0) {
         world_stop(w, node);
         trouble.until_ms += 2 * STOP_MS;
@@ -101,7 +102,7 @@ static void node_trouble(uint32_t node, uint32_t other)
     }
     if (what == 1 || !may_wipe)
         return;
-    world_wipe(w, node);
+    (options.has_old_disks ? world_restore : world_wipe)(w, node);
     run.totals.disks_lost++;
 }
 
@@ -119,6 +120,7 @@ static void trouble_begin(void)
         run.outage_until_ms = trouble.until_ms + 15000; /* the nodes take their time to meet again */
     uint64_t what = run.has_only_breaks ? 0 : world_random(w, run.faults >= FAULTS_NODES ? 8 : 5);
     what = is_long && w->serves && world_chance(w, 50) ? 3 : what;
+    what = options.has_old_disks && world_chance(w, 60) ? 5 : what;
     run.ailing = (uint32_t)(what != 0 && what != 2) << node;
     if (what == 0) {
         world_break(w, node, other);
@@ -179,6 +181,9 @@ static void faults_step(void)
     if (!run.has_only_breaks && !world_random(w, run.stage == STAGE_IMPORTING ? 15 : 150))
         (run.has_only_handovers ? world_hand_over : world_depose)(w,
                                                                   (uint32_t)world_random(w, w->partitions_n));
+    for (uint32_t i = 0; options.has_old_disks && i < w->nodes_n; i++)
+        if (!w->nodes[i].old_disk.own || (!w->nodes[i].old_disk.may_be_outdated && !world_random(w, 1000)))
+            world_snapshot(w, i);
     /* A fault begins when all nodes have been linked for a while, so that short ones do not add up. */
     if (trouble.until_ms || !world_is_linked(w))
         trouble.next_ms = w->now_ms + 500 + world_random(w, 1500);
@@ -276,7 +281,7 @@ static uint32_t one_of(uint64_t *dice, const uint32_t choices[4])
 /* Clean publishers get errors after forward_ms, so that is short only in runs in which they may get some. */
 static struct world_timers timers_draw(uint64_t dice)
 {
-    struct world_timers t = {.forward_ms = 5000};
+    struct world_timers t = {.forward_ms = 5000, .has_old_disks = options.has_old_disks};
     if (run.faults > FAULTS_LEADERS && !run.has_only_breaks)
         t.forward_ms = one_of(&dice, (const uint32_t[]){100, 300, 1000, 5000});
     t.gather_ms = one_of(&dice, (const uint32_t[]){0, 8, 50, 200});
@@ -334,10 +339,11 @@ static void seed_run(uint64_t seed, const char *mode, bool is_tracing)
     abort_text_n =
         (size_t)snprintf(abort_text, sizeof abort_text, "seed %" PRIu64 ": an assertion has failed\n", seed);
     run = (struct run){.seed = seed,
-                       .faults = has_only_breaks      ? FAULTS_LINKS
-                                 : has_only_handovers ? FAULTS_LEADERS
-                                 : has_sick_node      ? FAULTS_OUTAGES
-                                                      : (enum faults)(seed % FAULT_KINDS),
+                       .faults = has_only_breaks         ? FAULTS_LINKS
+                                 : has_only_handovers    ? FAULTS_LEADERS
+                                 : has_sick_node         ? FAULTS_OUTAGES
+                                 : options.has_old_disks ? (seed % 4 ? FAULTS_NODES : FAULTS_OUTAGES)
+                                                         : (enum faults)(seed % FAULT_KINDS),
                        .has_only_handovers = has_only_handovers,
                        .has_only_breaks = has_only_breaks,
                        .has_sick_node = has_sick_node,
@@ -408,6 +414,8 @@ int main(int argc, char **argv)
             options.has_mixed_shards = true;
         } else if (strcmp(argv[i], "--blobs") == 0) {
             options.has_blobs = true;
+        } else if (strcmp(argv[i], "--old-disks") == 0) {
+            options.has_old_disks = true;
         } else if (strcmp(argv[i], "--no-ids") == 0) {
             options.has_no_ids = true;
         } else if (strcmp(argv[i], "--histories") == 0) {
