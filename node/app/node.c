@@ -261,7 +261,7 @@ static enum err cluster_make(struct parts *p)
     cc.mesh.cluster_id = p->cluster_id;
     cc.mesh.restart = on_restart;
     cc.mesh.restart_ctx = p;
-    cc.mesh.former_id = p->restart.how.former_id;
+    cc.mesh.former_id = p->restart.how.outdated.id;
     node_peers(p->node)->is_key_stored = p->is_key_stored;
     randombytes_buf(&cc.mesh.seed, sizeof cc.mesh.seed);
     cc.mesh.log = cc.log = p->log;

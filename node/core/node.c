@@ -20,7 +20,7 @@ enum err node_new(struct node **out, const struct node_conf *conf)
         CHECK(conf->is_clustered && conf->partitions.count <= PARTITIONS_MAX);
         n->peers.partitions_unknown = UINT64_MAX >> (PARTITIONS_MAX - conf->partitions.count);
     }
-    n->tag = hash_bytes(conf->id.b, NODE_ID_N, conf->epoch);
+    n->tag = node_tag_of(&conf->id, conf->epoch);
     n->routes = (conf->is_clustered ? routes_new : routes_new_alone)(conf->seed, conf->shards, conf->defer);
     for (uint32_t i = 0; i < conf->shards; i++) {
         n->shards[i] = shard_new(n, i);
@@ -49,6 +49,13 @@ const struct node_conf *node_conf(const struct node *n)
     return &n->conf;
 }
 
+void node_runs_get(const struct node *n, struct node_runs *out)
+{
+    *out = n->conf.runs;
+    if (out->n)
+        out->v[out->n - 1].position = store_position(n->conf.store);
+}
+
 uint64_t node_stamp(struct node *n, uint64_t own_ms)
 {
     return hlc_now(&n->hlc, own_ms);
@@ -63,6 +70,11 @@ void node_stamp_meet(struct node *n, uint64_t stamp, uint64_t own_ms)
 {
     if (stamp < HLC_STAMP_MAX) /* else it is nobody's */
         hlc_meet(&n->hlc, stamp, own_ms);
+}
+
+uint64_t node_tag_of(const struct node_id *id, uint64_t epoch)
+{
+    return hash_bytes(id->b, NODE_ID_N, epoch);
 }
 
 uint64_t node_tag(const struct node *n)

@@ -101,5 +101,8 @@ void node_stamp_see(struct node *n, uint64_t stamp);
 /* One that another node has given a moment ago, for a client id or as a greeting. */
 void node_stamp_meet(struct node *n, uint64_t stamp, uint64_t own_ms);
 uint64_t node_tag(const struct node *n);
+uint64_t node_tag_of(const struct node_id *id, uint64_t epoch);
+/* The node's runs, with the store's present position in the last one. Any thread. */
+void node_runs_get(const struct node *n, struct node_runs *out);
 
 #endif

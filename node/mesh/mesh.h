@@ -35,7 +35,6 @@ struct mesh_restart {
     struct partition_key key;
     struct cluster_id cluster; /* counts only with is_moving */
     struct outdated outdated;
-    struct node_id former_id; /* with an outdated store */
 };
 
 /* Durations in milliseconds. */

@@ -53,20 +53,27 @@ void own_store_tell(struct mesh *m, struct peer *p)
     peer_mark_dirty(m, p);
 }
 
-static void outdated_restart(struct mesh *m, struct outdated o)
+static void outdated_restart(struct mesh *m, uint64_t restored_epoch, struct outdated o)
 {
+    const struct node_runs *runs = &node_conf(m->node)->runs;
     if (m->is_outdated || !m->conf.restart)
         return;
     m->is_outdated = o.is_found = true;
+    verdict_set(m, restored_epoch == UINT64_MAX ? VERDICT_SET_BACK : VERDICT_AWAITED);
+    o.id = m->conf.id;
+    o.restored_ms = m->heard_ms;
+    for (uint32_t i = runs->n; i-- > 0 && runs->v[i].epoch >= restored_epoch;) {
+        o.epochs[o.epochs_n++] = runs->v[i].epoch;
+        o.restored_ms = runs->v[i].own_ms;
+    }
     o.clock_ms = own_time_shown(m->node, o.restored_ms);
     LOG(m->conf.log, LOG_WARNING,
         "cluster store outdated witness=%s what=\"the data directory is from a snapshot; the node starts "
         "again "
         "with a new id\"",
         o.is_by_peer ? "peer" : "partition");
-    m->conf.restart(m->conf.restart_ctx, &(struct mesh_restart){.key = node_conf(m->node)->partitions.key,
-                                                                .outdated = o,
-                                                                .former_id = m->conf.id});
+    m->conf.restart(m->conf.restart_ctx,
+                    &(struct mesh_restart){.key = node_conf(m->node)->partitions.key, .outdated = o});
 }
 
 /* The peer may have judged a HELLO that a PING on another connection has overtaken, so this checks again. */
@@ -77,21 +84,19 @@ void own_store_on_refusal(struct mesh *m, struct bytes run)
     node_runs_get(m->node, &runs);
     if (!node_run_read(&heard, run) || !node_runs_lack(&runs, &heard))
         return;
-    const struct node_run *first = node_runs_first_restored(&runs, &heard);
+    const uint64_t epoch = node_runs_restored_epoch(&runs, &heard);
     const struct outdated o = {
         .is_by_peer = true,
         .is_replicated = node_conf(m->node)->partitions.count && members_tag(m->members).id,
-        .is_unused = first == &runs.v[runs.n - 1] && peers_doubt_store(m->view) && !are_all_silent(m),
-        .restored_ms = first ? first->own_ms : m->heard_ms};
-    verdict_set(m, first ? VERDICT_AWAITED : VERDICT_SET_BACK);
-    outdated_restart(m, o);
+        .is_unused = epoch == m->conf.epoch && peers_doubt_store(m->view) && !are_all_silent(m)};
+    outdated_restart(m, epoch, o);
 }
 
 void own_store_tick(struct mesh *m)
 {
-    const uint64_t restored_ms = peers_get(&m->view->restored_ms);
-    if (restored_ms)
-        outdated_restart(m, (struct outdated){.is_replicated = true, .restored_ms = restored_ms});
+    const uint64_t restored_epoch = peers_get(&m->view->restored_epoch);
+    if (restored_epoch)
+        outdated_restart(m, restored_epoch, (struct outdated){.is_replicated = true});
     if (peers_doubt_store(m->view) && !identity_is_void(m) &&
         m->now_ms - m->start_ms >= (are_all_silent(m) ? VERDICT_SILENT_MS : VERDICT_MS_MAX))
         verdict_set(m, VERDICT_ACCEPTED);

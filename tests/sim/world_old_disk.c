@@ -73,7 +73,7 @@ void old_disk_mesh_tune(struct world_node *n, struct mesh_conf *conf)
     if (!n->world->timers.has_old_disks)
         return;
     conf->cluster_id.tag = (struct cluster_tag){1, true};
-    conf->former_id = n->old_disk.restart.former_id;
+    conf->former_id = n->old_disk.restart.outdated.id;
     conf->restart = on_restart_asked;
     conf->restart_ctx = &n->old_disk;
 }

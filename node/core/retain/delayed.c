@@ -60,13 +60,18 @@ void delayed_fini(struct delayed *d)
 
 /* ---- taking --------------------------------------------------------------------------------------- */
 
+uint64_t delayed_id_base(uint64_t tag)
+{
+    return hash_u64(tag, 0) >> 1;
+}
+
 /* Messages for one moment stand in the order in which they came. Each life of each node counts from a random
  * number, so the second half of the key is an id in the cluster. False: a feature refuses the message. */
 static bool put(struct shard *sh, struct publication *p, const struct msg *m, uint64_t when_ms)
 {
     uint8_t key[KEY_N];
     uint64_t count = __atomic_add_fetch(&sh->node->delayed_count, 1, __ATOMIC_RELAXED);
-    be64_put(be64_put(key, when_ms), (hash_u64(sh->node->tag, 0) >> 1) + count);
+    be64_put(be64_put(key, when_ms), delayed_id_base(sh->node->tag) + count);
     struct told_delay t = {.message = p, .key = bytes_of(key, KEY_N)};
     if (POINT_IS_ON(sh, delay) && points_ask_delay(sh, &t) == ANSWER_REFUSED) {
         p->full = t.text;

@@ -30,6 +30,8 @@ enum { DELAYED_TRIES_MAX = 60 };
 void delayed_init(struct delayed *d);
 void delayed_fini(struct delayed *d);
 
+/* The number from which the run with this node_tag() counts the ids of its messages. */
+uint64_t delayed_id_base(uint64_t tag);
 /* Keeps the message; its publisher is told when it is stored. RC_SUCCESS, or why not. */
 enum reason delayed_publish(struct shard *sh, struct publication *p);
 /* Puts a message back as it was in some store, under its key; it replaces what is there. False: not a sound

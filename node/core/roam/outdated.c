@@ -1,28 +1,44 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/roam/outdated.h"
 
+#include "node/core/node.h"
 #include "node/core/partition/stream/outbox.h"
+#include "node/core/retain/delayed.h"
 #include "node/core/retain/retained_meta.h"
 #include "node/core/roam/notice.h"
 #include "proto/base/check.h"
 #include "proto/record/record.h"
 #include "storage/walk.h"
 
-/* The time at which the node has taken a request (node/rules/engine/action.h) or a message; 0: unknown. */
-static uint64_t row_created_ms(const struct store_walk *w)
+/* A delayed message has only the time at which it is due, but its id tells the run that has taken it. */
+static bool is_delayed_new(const struct outdated *o, struct bytes key)
+{
+    const uint64_t ids_max = 1ull << 36; /* of one run */
+    for (uint32_t i = 0; key.n == 16 && i < o->epochs_n; i++)
+        if (be64_get(key.p + 8) - delayed_id_base(node_tag_of(&o->id, o->epochs[i])) < ids_max)
+            return true;
+    return false;
+}
+
+/* Whether the node has taken the message, or the request (node/rules/engine/action.h), since the restore. */
+static bool is_row_new(const struct outdated *o, const struct store_walk *w)
 {
     uint64_t created_ms;
+    if (o->is_unused || w->result != OK)
+        return false;
+    if (w->table == STORE_DELAYED)
+        return is_delayed_new(o, w->key);
     if (w->table == STORE_REQUESTS)
-        return w->value.n > 8 ? be64_get(w->value.p + 1) : 0;
-    return w->result == OK && msg_record_created(w->value, &created_ms) ? created_ms : 0;
+        return w->value.n > 8 && be64_get(w->value.p + 1) >= o->clock_ms;
+    return msg_record_created(w->value, &created_ms) && created_ms >= o->restored_ms;
 }
 
 static void old_rows_drop(struct store_batch *b, struct store_reader *r, enum store_table table,
-                          uint64_t restored_ms)
+                          const struct outdated *o)
 {
     uint8_t room[RETAINED_META_KEY_MAX];
     for (struct store_walk w = {.reader = r, .table = table}; store_walk_next(&w);) {
-        if (row_created_ms(&w) >= restored_ms)
+        if (is_row_new(o, &w))
             continue;
         store_batch_del(b, table, w.key);
         if (table == STORE_RETAINED && w.key.n <= RETAINED_KEY_MAX)
@@ -59,7 +75,6 @@ static void local_sessions_drop(struct store_batch *b)
 
 enum err outdated_rows_drop(struct store_batch *b, struct store *store, const struct outdated *o)
 {
-    const uint64_t restored_ms = o->is_unused ? UINT64_MAX : o->restored_ms;
     struct store_reader *r;
     const enum err e = store_look_begin(&r, store);
     if (e != OK)
@@ -72,16 +87,16 @@ enum err outdated_rows_drop(struct store_batch *b, struct store *store, const st
         store_batch_del_prefix(b, STORE_BANS, bytes_of(NULL, 0));
         store_batch_del_prefix(b, STORE_META, bytes_str(NOTICE_PREFIX));
     } else if (o->is_by_peer) {
-        old_rows_drop(b, r, STORE_RETAINED, restored_ms);
+        old_rows_drop(b, r, STORE_RETAINED, o);
     }
     if (o->is_replicated) {
-        old_rows_drop(b, r, STORE_DELAYED, restored_ms);
-        old_rows_drop(b, r, STORE_REQUESTS, o->is_unused ? UINT64_MAX : o->clock_ms);
+        old_rows_drop(b, r, STORE_DELAYED, o);
+        old_rows_drop(b, r, STORE_REQUESTS, o);
     }
     if (o->is_replicated && o->is_unused)
         local_sessions_drop(b);
     else
-        old_wills_drop(b, r, restored_ms);
+        old_wills_drop(b, r, o->is_unused ? UINT64_MAX : o->restored_ms);
     store_look_end(r);
     return OK;
 }

@@ -52,7 +52,9 @@ struct peers {
     uint32_t is_held;       /* and no message is taken: the sessions are being copied to another cluster */
     uint64_t disk_wait_ms;  /* written by shard 0 */
     uint64_t store_verdict; /* enum store_verdict */
-    uint64_t restored_ms; /* not 0: the mirror is newer than the store, see outdated.h; written by shard 0 */
+    /* Not 0: the mirror is newer than the store, which was restored before the run with this epoch. Written
+     * by shard 0. */
+    uint64_t restored_epoch;
     uint64_t owed_n[PEERS_MAX]; /* messages that an earlier release has kept for the peer, see old_debts.h */
     uint64_t owed_bytes[PEERS_MAX];
     uint64_t sent[PEERS_MAX],

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/roam/runs.h"
 
-#include "node/core/node.h"
+#include "storage/store.h"
 
 struct bytes node_run_put(uint8_t out[NODE_RUN_BYTES], const struct node_run *run)
 {
@@ -53,13 +53,6 @@ void node_runs_begin(struct node_runs *out, struct store_reader *r, struct store
     store_batch_put(b, STORE_META, bytes_str(RUNS_KEY), node_runs_put(room, out));
 }
 
-void node_runs_get(const struct node *n, struct node_runs *out)
-{
-    *out = node_conf(n)->runs;
-    if (out->n)
-        out->v[out->n - 1].position = store_position(node_conf(n)->store);
-}
-
 static const struct node_run *node_runs_find(const struct node_runs *runs, uint64_t id)
 {
     for (const struct node_run *run = runs->v; run < runs->v + runs->n; run++)
@@ -75,13 +68,13 @@ bool node_runs_lack(const struct node_runs *runs, const struct node_run *heard)
 }
 
 /* Epochs repeat after a restore, so only the clock can order the listed runs and a missing one. */
-const struct node_run *node_runs_first_restored(const struct node_runs *runs, const struct node_run *heard)
+uint64_t node_runs_restored_epoch(const struct node_runs *runs, const struct node_run *heard)
 {
     const struct node_run *last = &runs->v[runs->n - 1], *run = node_runs_find(runs, heard->id);
     if (run)
-        return run < last ? run + 1 : NULL;
+        return run < last ? run[1].epoch : UINT64_MAX;
     run = last;
     while (run > runs->v && run[-1].clock_ms > heard->clock_ms)
         run--;
-    return run;
+    return run->epoch;
 }

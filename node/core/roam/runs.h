@@ -11,7 +11,6 @@
 
 #include "proto/base/bytes.h"
 
-struct node;
 struct store_batch;
 struct store_reader;
 
@@ -42,13 +41,11 @@ bool node_runs_read(struct node_runs *out, struct bytes b);
  * was opened, and `stored_epoch` the epoch that it had then. The list counts once the batch is synced. */
 void node_runs_begin(struct node_runs *out, struct store_reader *r, struct store_batch *b,
                      const struct node_run *run, uint64_t stored_epoch);
-/* The node's list, with the store's present position in the last run. Any thread. */
-void node_runs_get(const struct node *n, struct node_runs *out);
 
 /* Whether the store with this list lacks a commit of which a witness has heard. */
 bool node_runs_lack(const struct node_runs *runs, const struct node_run *heard);
-/* For such a list: the first run since the restore. NULL: the last run itself was set back, by a snapshot
- * with memory. */
-const struct node_run *node_runs_first_restored(const struct node_runs *runs, const struct node_run *heard);
+/* For such a list: the epoch of the first run since the restore. UINT64_MAX: the last run itself was set
+ * back, by a snapshot with memory. */
+uint64_t node_runs_restored_epoch(const struct node_runs *runs, const struct node_run *heard);
 
 #endif

@@ -2,6 +2,7 @@
 /* When a store counts as restored from a snapshot, and what it drops then. */
 #include "tests/unit/core/broker.h"
 
+#include "node/core/retain/delayed.h"
 #include "node/core/retain/retained_meta.h"
 #include "node/core/roam/outdated.h"
 #include "proto/record/record.h"
@@ -51,26 +52,29 @@ static void a_snapshot_does_not_catch_up_by_running_alone(void **state)
     (void)state;
     same_run.position++;
     assert_true(node_runs_lack(&runs, &same_run));
-    assert_null(node_runs_first_restored(&runs, &same_run)); /* as with the memory of the snapshot */
+    assert_int_equal(node_runs_restored_epoch(&runs, &same_run), UINT64_MAX); /* a snapshot with memory */
     const struct node_run later_run = boot(s, &runs, 2, 20);
     for (uint64_t epoch = 2; epoch < 8; epoch++) {
         boot(snapshot, &runs, epoch, 100 * epoch);
         assert_true(node_runs_lack(&runs, &same_run) && node_runs_lack(&runs, &later_run));
-        assert_int_equal(node_runs_first_restored(&runs, &same_run)->own_ms, 200);
-        assert_int_equal(node_runs_first_restored(&runs, &later_run)->own_ms, 200);
+        assert_int_equal(node_runs_restored_epoch(&runs, &same_run), 2);
+        assert_int_equal(node_runs_restored_epoch(&runs, &later_run), 2);
     }
     store_close(s);
     store_close(snapshot);
 }
 
+/* The time is also the epoch of the run. */
 static void rows_put(struct store_batch *b, const char *name, uint64_t at_ms)
 {
-    uint8_t request[13] = {1}, room[RETAINED_META_KEY_MAX];
+    uint8_t request[13] = {1}, due[16] = {0}, room[RETAINED_META_KEY_MAX];
     const struct bytes key = bytes_str(name);
     struct msg *m = msg_new(&(struct message_in){.topic = key, .payload = key}, at_ms, 0);
     const struct record_session session = {.client_id = key, .version = 5, .will = m};
     be64_put(request + 1, at_ms);
-    msg_record_put(store_batch_reserve(b, STORE_DELAYED, key, (uint32_t)msg_record_size(m)), m);
+    be64_put(due + 8, delayed_id_base(node_tag_of(&(struct node_id){0}, at_ms)) + 7);
+    msg_record_put(
+        store_batch_reserve(b, STORE_DELAYED, bytes_of(due, sizeof due), (uint32_t)msg_record_size(m)), m);
     msg_record_put(store_batch_reserve(b, STORE_RETAINED, key, (uint32_t)msg_record_size(m)), m);
     record_session_put(store_batch_reserve(b, STORE_SESSIONS, key, record_session_size(&session)), &session);
     store_batch_put(b, STORE_RETAINED_META, retained_meta_key(room, key), key);
@@ -110,7 +114,7 @@ static void only_what_the_cluster_has_is_dropped(void **state)
         struct store *s = store_new_mem();
         struct store_batch rows = {0}, changes = {0};
         struct outdated o = cases[i].o;
-        o.restored_ms = o.clock_ms = RESTORED_MS;
+        o.restored_ms = o.clock_ms = o.epochs[o.epochs_n++] = RESTORED_MS;
         rows_put(&rows, "older", 1);
         rows_put(&rows, "old", RESTORED_MS - 1);
         rows_put(&rows, "new", RESTORED_MS);

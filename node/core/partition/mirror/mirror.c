@@ -195,9 +195,9 @@ static void outdated_report(struct shard *sh, struct bytes run)
     node_runs_get(sh->node, &runs);
     if (!node_run_read(&heard, run) || !node_runs_lack(&runs, &heard))
         return;
-    const struct node_run *first = node_runs_first_restored(&runs, &heard);
     mirror_of(sh)->is_in_doubt = true;
-    __atomic_store_n(&sh->node->peers.restored_ms, first ? first->own_ms : sh->wall_ms, __ATOMIC_RELEASE);
+    __atomic_store_n(&sh->node->peers.restored_epoch, node_runs_restored_epoch(&runs, &heard),
+                     __ATOMIC_RELEASE);
 }
 
 /* The next pieces have these deletions, which remove the tombstones. */
