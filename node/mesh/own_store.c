@@ -66,6 +66,10 @@ static void outdated_restart(struct mesh *m, uint64_t restored_epoch, struct out
         o.epochs[o.epochs_n++] = runs->v[i].epoch;
         o.restored_ms = runs->v[i].own_ms;
     }
+    const uint64_t started_ms =
+        m->wall_ms - (m->now_ms - m->start_ms); /* the time may have gone back since */
+    if (o.epochs_n && started_ms < o.restored_ms)
+        o.restored_ms = started_ms;
     o.clock_ms = own_time_shown(m->node, o.restored_ms);
     LOG(m->conf.log, LOG_WARNING,
         "cluster store outdated witness=%s what=\"the data directory is from a snapshot; the node starts "

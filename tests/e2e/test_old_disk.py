@@ -7,6 +7,7 @@ import unittest
 import harness
 from cluster import Cluster
 from harness import Node, until, wire
+from test_clock_set import Clock
 from test_takeover import TakeoverCase, figure
 
 OUTDATED = "cluster store outdated"
@@ -87,6 +88,25 @@ class OldDisk(TakeoverCase):
         nodes[2].spawn()
         self.await_rejoined(nodes)
         until(lambda: figure(nodes, "storage", "records.delayed") >= 2, 60, nodes.log)
+
+    def test_a_snapshot_that_is_older_than_the_tombstones(self) -> None:
+        nodes = self.replicated(count=2)
+        publisher = self.connected(nodes[1], timeout=30)
+        publisher.publish("goes", b"x", 1, retain=True)
+        snapshot = snapshot_take(nodes[1])
+        publisher.publish("goes", b"", 1, retain=True)
+        publisher.publish("stays", b"x", 1, retain=True)
+        until(lambda: nodes[0].ask("retainer", "topics") == "stays\n", 60, nodes.log)
+        for node in nodes:
+            node.stop()
+        snapshot_restore(nodes[1], snapshot)
+        for node in nodes:
+            clock = Clock(node.dir, 2 * 24 * 3600)
+            node.env.update(clock.env)
+            clock.reboot(node)
+            node.spawn()
+        until(lambda: "stays" in nodes[1].ask("retainer", "topics"), 60, nodes.log)
+        self.assertEqual(nodes[1].ask("retainer", "topics"), "stays\n")
 
     def test_a_refused_clone_does_not_take_the_place_of_the_original(self) -> None:
         nodes, address = self.replicated(count=2), harness.Port()
