@@ -143,6 +143,7 @@ void sim_read_all(struct sim *s)
 void sim_crash(struct sim *s, uint32_t node, uint32_t shards)
 {
     sim_read_all(s); /* what the broker had sent counts as read */
+    judge_note_discards(s);
     world_crash(s->world, node, shards);
     sim_read_all(s);
 }

@@ -50,6 +50,9 @@ const char *sim_verdict(const struct sim *s);
 void sim_crash(struct sim *s, uint32_t node, uint32_t shards);
 /* Every client reads what has come. */
 void sim_read_all(struct sim *s);
+/* Call it before a node dies. A leader loses the rows that it has applied but not synced, and for a moment no
+ * replica shows a deletion that is committed. */
+void judge_note_discards(struct sim *s);
 /* A random fault of a cluster, or the end of one (trouble.c). */
 void sim_trouble(struct sim *s);
 /* Everybody is up again, everything heals. */

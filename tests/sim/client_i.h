@@ -51,6 +51,8 @@ struct open_publish {
     uint64_t sent_ms; /* in this connection */
 };
 
+enum discard { DISCARD_NONE, DISCARD_ASKED, DISCARD_COMMITTED };
+
 struct client {
     char id[8];                  /* in traces and verdicts */
     char client_id[WIRE_ID_MAX]; /* of its CONNECT; empty: the broker assigns one */
@@ -65,6 +67,7 @@ struct client {
     uint32_t sessions, moves;  /* that it has had so far */
     uint64_t connect_ms;       /* when it began to connect */
     uint64_t connect_troubles; /* sim_troubles() then */
+    enum discard discard;      /* of a stored session, by this CONNECT */
     bool must_clean;           /* its clean start has reached no leader, so it asks for one again */
     uint64_t gone_ms;          /* when its last connection with a CONNACK ended */
     struct sub subs[FILTERS];

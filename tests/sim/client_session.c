@@ -127,6 +127,7 @@ void client_connect(struct sim *s, struct client *c, bool clean)
     c->moves += node != c->node;
     c->node = node;
     c->pipe = pipe_new(s->world, node, c->client_id);
+    c->discard = !c->persistent && world_has_stored(s->world, c->client_id) ? DISCARD_ASKED : DISCARD_NONE;
     c->connect_ms = world_now_ms(s->world);
     c->connect_troubles = sim_troubles(s);
     c->online = false;

@@ -59,12 +59,20 @@ static bool is_leader_late(const struct sim *s, const struct client *c)
             world_has_cut(s->world, c->node));
 }
 
+void judge_note_discards(struct sim *s)
+{
+    for (struct client *c = s->clients; c < s->clients + CLIENTS; c++)
+        if (c->discard == DISCARD_ASKED && !world_has_stored(s->world, c->client_id))
+            c->discard = DISCARD_COMMITTED;
+}
+
 void judge_clean_start(struct sim *s, struct client *c, bool is_present)
 {
     s->totals.clean_starts++;
     if (is_present) /* [MQTT-3.2.2-2] */
         sim_fail(s, "%s has found a session after its clean start", c->id);
-    c->must_clean = !c->persistent && world_has_stored(s->world, c->client_id);
+    c->must_clean =
+        !c->persistent && c->discard != DISCARD_COMMITTED && world_has_stored(s->world, c->client_id);
     if (c->must_clean && is_leader_late(s, c))
         s->totals.excused[EXCUSED_STORED_SESSION]++;
     else if (c->must_clean)

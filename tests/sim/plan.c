@@ -54,6 +54,7 @@ static void down(struct sim *s, uint32_t a, uint32_t b)
     if (!world_is_up(s->world, a))
         return;
     sim_read_all(s);
+    judge_note_discards(s);
     world_down(s->world, a);
     sim_read_all(s);
 }

@@ -23,6 +23,7 @@ static void node_away_or_back(struct sim *s, uint32_t node)
     if (is_last_up(w, node))
         return;
     sim_read_all(s);
+    judge_note_discards(s);
     world_down(w, node);
     sim_read_all(s);
 }
