@@ -294,12 +294,12 @@ static void on_control(struct wire *w, unsigned op, struct bytes body)
             refuse(w, "a malformed ACK");
         break;
     case RPC_PING:
+        peer_stores_hear(w->mesh, w->peer, body);
         mesh_clocks_on_ping(w->peer, body);
         if (body.n == 1)
             transfers_hear(w, body.p[0]);
         if (body.n == 8) /* older nodes send none */
             mesh_stamp_see(w->mesh, be64_get(body.p));
-        peer_stores_hear(w->mesh, w->peer, body);
         break;
     case RPC_BYE:
         wire_close(w, "it said goodbye");
