@@ -6,7 +6,7 @@
 
 struct store;
 
-/* The LMDB store keeps 8 to 64 MB of blocks allocated ahead, which no other program can take. It does not on
+/* The LMDB store keeps 4 to 64 MB of blocks allocated ahead, which no other program can take. It does not on
  * a disk of less than 200 MB. Call it before the first commit. */
 void store_lmdb_keep_headroom(struct store *base);
 

@@ -27,7 +27,7 @@ enum { SURPLUS_BYTES = 32 * STEP_BYTES };
 /* Room is reserved only while so much more is left. */
 enum { AMPLE_BYTES = 128 * STEP_BYTES };
 enum {
-    HEADROOM_BYTES_MIN = 8 * STEP_BYTES,
+    HEADROOM_BYTES_MIN = 4 * STEP_BYTES,
     HEADROOM_BYTES_MAX = 64 * STEP_BYTES,
     HEADROOM_DISK_BYTES_MIN = 200 * STEP_BYTES
 };
@@ -88,7 +88,7 @@ static void blocks_allocate(struct lmdb_store *s, int fd, uint64_t used, uint64_
 
 static uint64_t headroom_bytes(const struct lmdb_store *s, uint64_t used)
 {
-    return s->keeps_headroom ? min_u64(HEADROOM_BYTES_MIN + used / RESERVE_SHARE, HEADROOM_BYTES_MAX) : 0;
+    return s->keeps_headroom ? min_u64(HEADROOM_BYTES_MIN + used / 4, HEADROOM_BYTES_MAX) : 0;
 }
 
 static void headroom_allocate(struct lmdb_store *s, int fd, uint64_t used, uint64_t most)
