@@ -4,18 +4,8 @@ import pathlib
 import shutil
 
 from harness import Node, until, wire
+from test_old_disk import OUTDATED, snapshot_restore, snapshot_take
 from test_salvage import SalvageCase
-
-
-def snapshot_take(node: Node) -> None:
-    node.freeze()
-    shutil.copytree(node.data, f"{node.data}.snapshot", ignore=shutil.ignore_patterns("*.sock"))
-    node.thaw()
-
-
-def snapshot_restore(node: Node) -> None:
-    shutil.rmtree(node.data)
-    shutil.move(f"{node.data}.snapshot", node.data)
 
 
 class Snapshots(SalvageCase):
@@ -39,25 +29,27 @@ class Snapshots(SalvageCase):
         self.connected(nodes[0]).publish("withdrawn", b"x", qos=1, retain=True)
         await_shown("dismissed", True, "devices", "list")
         await_shown("withdrawn", True, "retainer", "topics")
-        snapshot_take(nodes[0])
+        snapshots = [snapshot_take(nodes[0])]
         self.connected(nodes[0]).publish("$delayed/3600/postponed", b"x", qos=1)
         publish(nodes[0], 40)
         self.assertEqual(nodes[0].stop(), 0)        # from here on, each commit needs the node with the newest snapshot
         nodes.await_state("degraded")
-        snapshot_take(nodes[1])
+        snapshots.append(snapshot_take(nodes[1]))
         self.ctl(nodes[2], "devices", "add", "hired", "its password")
         self.ctl(nodes[2], "devices", "del", "dismissed")
         self.connected(nodes[2]).publish("withdrawn", b"", qos=1, retain=True)
         self.connected(nodes[2]).publish("announced", b"x", qos=1, retain=True)
+        self.connected(nodes[1]).publish("$delayed/3600/postponed", b"y", qos=1)
         publish(nodes[1], 40)
-        snapshot_take(nodes[2])
+        snapshots.append(snapshot_take(nodes[2]))
         for node in nodes:
             node.kill()
-        for node in nodes:
-            snapshot_restore(node)
+        for node, snapshot in zip(nodes, snapshots):
+            snapshot_restore(node, snapshot)
         for node in reversed(nodes.nodes):
             node.spawn()
-        nodes.await_state("safe")
+        until(lambda: all(OUTDATED in node.log() for node in nodes[:2]), 60, nodes.log)     # they restart for that
+        nodes.start([])
 
         for node in nodes:
             publish(node, 1)
@@ -72,6 +64,7 @@ class Snapshots(SalvageCase):
         await_shown("dismissed", False, "devices", "list")
         await_shown("announced", True, "retainer", "topics")
         await_shown("withdrawn", False, "retainer", "topics")
+        until(lambda: sum(node.ask("delayed", "list").count("postponed") for node in nodes) == 2, 60, nodes.log)
 
         await_shown("partitions_rolled_back: A restore from snapshots has left 16 partitions", True, "health")
         for node in nodes[:2]:
