@@ -115,6 +115,7 @@ class Takeover(TakeoverCase):
         nodes[0].stop()
         shutil.rmtree(nodes[0].data)
         receiver.come_back()
+        receiver.server.server.RequestHandlerClass.disable_nagle_algorithm = True       # else each answer takes 40 ms
         until(lambda: nodes[1].cli("ctl", "cluster", "forget", nodes.name(0)).returncode == 0, 60, nodes.log)
         until(lambda: len(receiver.taken) >= 1000 and self.taken_over([nodes[1], nodes[2]]) == 1050, 60, nodes.log)
         self.assertEqual([body[0] for body in receiver.bodies()], list(range(1000)))
