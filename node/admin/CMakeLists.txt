@@ -54,6 +54,7 @@ covey_library(NAME node_admin SOURCES
   http/http_reply.c
   http/http_static.c
   http/multipart.c
+  http/start_hold.c
   http/ws_proxy.c
   http_health.c
   http_metrics.c

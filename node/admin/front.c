@@ -13,6 +13,9 @@
 #include <stdlib.h>
 #include <strings.h>
 
+const char front_starting_text[] =
+    "The node has just started, and does not know yet who has logged in at the others: try again.";
+
 static bool refuse(struct api_call *c, int status, const char *code, const char *message)
 {
     api_fail(c, status, code, "%s", message);
@@ -27,9 +30,7 @@ static bool refuse_unknown(struct api_call *c, const char *code, const char *mes
     if (replica_has_heard(c->api->replica))
         return refuse(c, 401, code, message);
     c->retry_s = 1;
-    return refuse(
-        c, 503, "STARTING",
-        "The node has just started, and does not know yet who has logged in at the others: try again.");
+    return refuse(c, 503, "STARTING", front_starting_text);
 }
 
 static bool is_admin(const json_t *record)

@@ -11,6 +11,8 @@ struct token_sso;
 
 enum { FRONT_BODY_BYTES_MAX = 2 << 20 };
 
+extern const char front_starting_text[]; /* of 503 STARTING */
+
 /* What is known of a request, for the checks below; borrowed. */
 struct front_request {
     enum api_method method;

@@ -7,6 +7,7 @@
 #include "node/admin/http/ws_proxy.h"
 #include "node/admin/http/http_reply.h"
 #include "node/admin/http/http_static.h"
+#include "node/admin/http/start_hold.h"
 #include "node/admin/module.h"
 #include "node/io/own_name.h"
 #include "node/io/tls/certs.h"
@@ -39,6 +40,7 @@ struct http {
     struct admin_env *env;
     struct api *api;
     struct ws_proxy *ws_proxy;
+    struct start_hold *hold;
     struct http_listener {
         struct http *http;
         struct evhttp *server; /* NULL: there is none */
@@ -134,6 +136,8 @@ static void on_request(struct evhttp_request *req, void *arg)
         http_refuse(req, 404, "NOT_FOUND", "This address serves only /api/v4 and /status.");
         return;
     }
+    if (path && !route && start_hold_take(h->hold, req, path, arg))
+        return;
     if (method == EVHTTP_REQ_GET && path && strcmp(path, "/mqtt") == 0) {
         if (ws_proxy_take(h->ws_proxy, req))
             deadline_set(h, req, UINT64_MAX);
@@ -340,6 +344,7 @@ enum err http_new(struct http **out, struct admin_env *env)
     }
     h->api = api_new(env);
     h->ws_proxy = ws_proxy_new(h->api);
+    h->hold = start_hold_new(h->api, on_request);
     env->https_certs = h->listeners[ADMIN_HTTPS].certs;
     *out = h;
     return OK;
@@ -357,6 +362,7 @@ void http_free(struct http *h)
     if (!h)
         return;
     h->env->https_certs = NULL;
+    start_hold_free(h->hold);
     ws_proxy_free(h->ws_proxy);
     api_free(h->api);
     for (int i = ADMIN_HTTP; i < ADMIN_LISTENERS; i++)

@@ -94,6 +94,11 @@ bool tables_has_heard(const struct tables *t)
     return t->startup.has_heard;
 }
 
+bool tables_has_contact(const struct tables *t)
+{
+    return t->startup.has_contact;
+}
+
 bool tables_awaits_first_peer(const struct tables *t)
 {
     return !t->conf.had_members && t->view.expected && !t->startup.has_met_peer;

@@ -144,6 +144,8 @@ enum tables_peer_state tables_peer_state(const struct tables *t, const char *nod
 bool tables_has_all_of(const struct tables *t, const char *node);
 /* Has a peer answered since the start, or is none awaited? */
 bool tables_has_heard(const struct tables *t);
+/* Returns true from TABLES_FIRST_CONTACT on. */
+bool tables_has_contact(const struct tables *t);
 /* Returns true while a node that has never had members expects peers, and none has answered. */
 bool tables_awaits_first_peer(const struct tables *t);
 

@@ -8,6 +8,7 @@
 #include "node/admin/replica/table_list.h"
 #include "node/core/access/bans_change.h"
 #include "node/core/access/gate.h"
+#include "node/core/roam/peers.h"
 #include "node/io/access/acl_file.h"
 #include "node/io/devices/registry.h"
 #include "node/mesh/mesh.h"
@@ -309,6 +310,12 @@ void replica_compare(struct replica *r)
 enum tables_peer_state replica_peer_state(const struct replica *r, const char *name)
 {
     return tables_peer_state(r->tables, name);
+}
+
+bool replica_may_be_behind(const struct replica *r)
+{
+    return r && r->env->conf.had_members && mono_ms() - r->started_ms < TABLES_HEAR_MS &&
+           (!tables_has_contact(r->tables) || peers_doubt_store(node_peers(r->env->conf.node)));
 }
 
 bool replica_has_heard(struct replica *r)

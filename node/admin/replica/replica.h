@@ -36,6 +36,8 @@ void replica_compare(struct replica *r);
 bool replica_probe(struct replica *r, void (*done)(void *arg), void *arg);
 enum tables_peer_state replica_peer_state(const struct replica *r, const char *name);
 
+/* Whether a member has just started, and its peers may yet tell it of deleted accounts. r may be NULL. */
+bool replica_may_be_behind(const struct replica *r);
 /* Does this node know the logins of the others? Not for a moment after its start. r may be NULL. */
 bool replica_has_heard(struct replica *r);
 /* Like replica_has_heard(), but a node with a new disk waits for its seeds without a time limit. */
