@@ -126,6 +126,7 @@ class Faults:
 
     async def _correct_clock(self, step: Step, node: Node) -> None:
         """Until then the node counts as healthy: a wrong clock excuses nothing."""
+        await self.world.await_copies()
         await asyncio.sleep(step.lengths[0])
         await self._noted("clock", step, f"corrected({node.number})", asyncio.to_thread(node.set_clock, 0))
 
