@@ -2,6 +2,7 @@
 #include "storage/lmdb_store.h"
 
 #include "proto/base/mem.h"
+#include "storage/journal.h"
 #include "storage/journal_file.h"
 #include "storage/lmdb_pages.h"
 
@@ -191,6 +192,7 @@ enum err store_open_lmdb(struct store **out, const struct store_conf *conf)
     if (disk_outages() != outages)
         e = open_failed(s, ERR_IO, "the disk fails as a whole");
     if (e != OK) {
+        journal_free(s->base.journal);
         lmdb_close(&s->base);
         return e;
     }
