@@ -2,7 +2,6 @@
 #include "cluster/io/conn.h"
 #include "cluster/io/resolve.h"
 #include "node/core/clock/date.h"
-#include "node/core/clock/own_time.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -14,8 +13,7 @@ void cluster_set_time(struct cluster_io *c)
 {
     c->now_ms = mono_ms();
     mesh_set_time(c->mesh, c->now_ms, own_ms_at(c->now_ms));
-    const struct node *node = c->conf.mesh.node;
-    wall_ms_follow(own_time_ahead(node) - (int64_t)own_time_back(node), DATE_TOLERANCE_MS);
+    wall_ms_follow(mesh_date_ahead_ms(c->mesh), DATE_TOLERANCE_MS);
 }
 
 void cluster_begin_turn(struct cluster_io *c)

@@ -138,6 +138,11 @@ void mesh_clocks_tick(struct mesh *m)
     own_time_follow(m);
 }
 
+int64_t mesh_date_ahead_ms(const struct mesh *m)
+{
+    return own_time_ahead(m->node) - (int64_t)own_time_back(m->node);
+}
+
 int64_t mesh_clock_error_ms(const struct mesh *m, const struct peer *p)
 {
     return p->wire && peer_tells_clock(p) && peer_clock_is_known(p)

@@ -70,6 +70,8 @@ struct mesh *mesh_new(const struct mesh_conf *conf, uint64_t mono_ms, uint64_t w
 void mesh_free(struct mesh *m); /* all wires are finished; NULL is fine */
 
 void mesh_set_time(struct mesh *m, uint64_t mono_ms, uint64_t wall_ms);
+/* How far the cluster's date is ahead of the wall_ms that mesh_set_time() gets. */
+int64_t mesh_date_ahead_ms(const struct mesh *m);
 /* Timers. Every 20 ms or so. */
 void mesh_tick(struct mesh *m);
 /* Turns what gathered into frames, datagrams and mail. At the end of every turn. */

@@ -105,6 +105,12 @@ void mesh_set_time(struct mesh *m, uint64_t mono_ms, uint64_t wall_ms)
     CHECK(m && mono_ms && wall_ms);
 }
 
+int64_t mesh_date_ahead_ms(const struct mesh *m)
+{
+    (void)m;
+    return 0;
+}
+
 void mesh_tick(struct mesh *m)
 {
     m->ticks++;
