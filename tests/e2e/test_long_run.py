@@ -25,7 +25,7 @@ SCRIPTS = {
        for name in {**runner.SCRIPTS, **runner.MORE_SCRIPTS}},
     "tests/install-deps": "",
     "bin/cmake": 'eval "$IN_BUILD"',
-    "bin/ctest": """echo '<testcase status="run"/>' >build/test-logs/series.xml""",
+    "bin/ctest": """for word; do case $word in *.xml) echo '<testcase status="run"/>' >"$word";; esac; done""",
     "bin/id": "echo 1000",      # deploy/release stops before it makes anything
 }
 
