@@ -22,8 +22,8 @@ static const char *const aside_messages[] = {
     [ASIDE_SNAPSHOT] = "This store of sessions came from a backup of the disk, such as a snapshot",
     [ASIDE_MERGED] = "This store has the sessions of the node's former cluster",
     [ASIDE_SALVAGED] =
-        "The node's own store was damaged, and was salvaged. The file report.txt in the folder "
-        "says what was lost",
+        ("The node's own store was damaged, and was salvaged. The file report.txt in the folder "
+         "says what was lost"),
 };
 
 static bool is_to_delete(const struct replication_ops *ops, const struct aside *a)
