@@ -163,16 +163,22 @@ static void dial(struct world_node *n, const struct net_addr *to)
     wire_init(&s->ends[1].wire, other->mesh, WIRE_ACCEPTED, &n->addr);
 }
 
-uint64_t net_due_ms(struct world *w, uint32_t from, uint32_t to)
+/* When the next piece of a stream arrives. It has travelled with the one before, so slow_ms is not added. */
+static uint64_t piece_due_ms(struct world *w)
 {
     enum { RESEND_MS = 200, RESEND_MAX_MS = 1600 };
-    uint64_t due = w->now_ms + world_random(w, w->delay_ms + 1) + w->slow_ms[from][to];
+    uint64_t due = w->now_ms + world_random(w, w->delay_ms + 1);
     for (uint32_t ms = RESEND_MS; w->resend_percent && ms <= RESEND_MAX_MS; ms *= 2) {
         if (!world_chance(w, w->resend_percent))
             break;
         due += ms;
     }
     return due;
+}
+
+uint64_t net_due_ms(struct world *w, uint32_t from, uint32_t to)
+{
+    return piece_due_ms(w) + w->slow_ms[from][to];
 }
 
 /* Whatever the wire has goes into the pipe to the other end. */
@@ -207,7 +213,7 @@ static void end_turn(struct world *w, struct stream *s, unsigned k)
         n = per_s && n > per_s / 5 ? per_s / 5 : n;
         wbuf_add(&piece, e->in.p, n);
         wbuf_drop(&e->in, n);
-        e->in_due_ms = net_due_ms(w, s->ends[!k].node, e->node) + (per_s ? n * 1000 / per_s : 0);
+        e->in_due_ms = piece_due_ms(w) + (per_s ? n * 1000 / per_s : 0);
         wire_feed(&e->wire, bytes_of(piece.p, piece.n));
         wbuf_free(&piece);
     }
