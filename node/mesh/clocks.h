@@ -13,7 +13,7 @@ enum { CLOCK_PING_N = 9 }; /* be64 how far the machine's clock is ahead | u8 0 *
 /* Whether the peer tells its clock, and exchanges bans in its own time: 0.5.0 and later do. */
 static inline bool peer_tells_clock(const struct peer *p)
 {
-    return p->features & RPC_FEATURE_BLOB_PARTS;
+    return rpc_features_have_0_5(p->features);
 }
 
 void mesh_clocks_hello_fill(struct wire *w, struct rpc_hello *h);
