@@ -54,13 +54,15 @@ bool exclusive_is_taken(const struct session *s, const struct topic_filter *f, c
         return true;
     if (!r)
         return false;
+    /* A holder that the node knows only from before its start may be gone, or be this client. */
+    const uint64_t partitions = route_partitions(r) & ~peers_get(&sh->node->peers.partitions_unknown);
     if (s->partition) /* its own partition may not have announced yet that the last holder is gone */
-        return route_partitions(r) & ~(1ull << (s->partition - 1)) ||
-               __atomic_load_n(&r->shards, __ATOMIC_ACQUIRE) || peers_with(sh, r);
+        return partitions & ~(1ull << (s->partition - 1)) || __atomic_load_n(&r->shards, __ATOMIC_ACQUIRE) ||
+               peers_with(sh, r);
     uint64_t here = 1ull << sh->number;
     uint64_t shards = __atomic_load_n(&r->shards, __ATOMIC_ACQUIRE);
     uint32_t n = subs_list(&sh->subs, r->id)->n;
-    return (shards & ~here) || n > (own ? 1u : 0u) || peers_with(sh, r) || route_partitions(r);
+    return (shards & ~here) || n > (own ? 1u : 0u) || peers_with(sh, r) || partitions;
 }
 
 void exclusive_add_open(struct suback *b, uint16_t i, struct bytes filter)

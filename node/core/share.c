@@ -272,6 +272,10 @@ static void deliver(struct shard *sh, struct publication *p, struct route *r, ui
 
 void share_deliver(struct shard *sh, struct publication *p, struct route *r)
 {
+    /* A node that lacks routes may refuse each repeat of a job, and must not keep a copy of each. */
+    if (unlikely(p->failed == RC_UNSPECIFIED_ERROR) &&
+        route_partitions(r) & peers_get(&sh->node->peers.partitions_unknown))
+        return;
     deliver(sh, p, r, PEER_NONE);
 }
 

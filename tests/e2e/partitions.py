@@ -13,6 +13,7 @@ T = TypeVar("T")
 STORED = [(wire.SESSION_EXPIRY, 3600)]
 WINDOW = 5
 TRY_AGAIN = (0x88, 0x9C)
+QUICK_DEATHS = {"cluster.probe_interval": "250ms", "cluster.probe_timeout": "120ms", "cluster.gossip_interval": "100ms"}
 
 
 def local_sessions(node: Node) -> int:

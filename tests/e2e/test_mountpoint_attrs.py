@@ -5,10 +5,9 @@ from typing import Any
 
 import wire
 from harness import Node, Raw, until
-from partitions import STORED, PartitionCase, local_sessions
+from partitions import QUICK_DEATHS, STORED, PartitionCase, local_sessions
 from programs import LAST_RELEASE, released
 from test_jwt import SECRET, JwtCase
-from test_partitions import QUICK_DEATHS
 from user_sources import Keys, SourceCase
 
 WAIT, ADMINISTRATIVE = 30, 0x98

@@ -8,10 +8,9 @@ import signal
 
 from cluster import Cluster
 from harness import until, wire
-from partitions import STORED, Device, PartitionCase, local_sessions, run
+from partitions import QUICK_DEATHS, STORED, Device, PartitionCase, local_sessions, run
 
 MESSAGES = 40   # of each publisher, in each round
-QUICK_DEATHS = {"cluster.probe_interval": "250ms", "cluster.probe_timeout": "120ms", "cluster.gossip_interval": "100ms"}
 
 
 def in_one_partition(count: int) -> list[str]:

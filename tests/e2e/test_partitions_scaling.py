@@ -5,9 +5,7 @@ from collections import Counter
 
 from cluster import Cluster
 from harness import Port, until
-from partitions import Device, PartitionCase, run
-
-QUICK_DEATHS = {"cluster.probe_interval": "250ms", "cluster.probe_timeout": "120ms", "cluster.gossip_interval": "100ms"}
+from partitions import QUICK_DEATHS, Device, PartitionCase, run
 
 
 def copies(nodes: Cluster, i: int) -> Counter[str]:

@@ -8,7 +8,7 @@ import unittest
 from typing import Any
 
 from harness import Node, scratch, until, wire
-from partitions import STORED, PartitionCase
+from partitions import QUICK_DEATHS, STORED, PartitionCase
 from workers import GROUP, Worker, Workers, connect, done, jobs_have, never, submit, work
 
 WAIT = 40
@@ -357,6 +357,30 @@ class TestCluster(Rules, PartitionCase):
         other = self.worker(cluster[1], "other")
         work([other], lambda: len(other.done) >= 3)
         self.assertEqual(done(other), [3, 4, 5])
+
+    def test_a_node_that_starts_without_a_quorum_keeps_jobs_for_absent_workers(self) -> None:
+        cluster = self.replicated({**jobs_have(prefetch=8), "cluster.without_majority": "serve", "node.workers": 4,
+                                   "cluster.subscribe_barrier_timeout": "10s", **QUICK_DEATHS})
+        node = cluster[0]
+        workers = [self.worker(node, name, is_persistent=True, qos=2, subscription=f"$share/{name}/orders/#") for name in ("jobs", "unnamed")]
+        for worker in workers:
+            worker.client.disconnect()
+        node.stop()
+        cluster[1].kill()
+        cluster[2].kill()
+        node.start()
+        local = connect(node, "local", STORED, clean=False, after_fault=True)       # succeeds once the node serves alone
+        self.addCleanup(local.close)
+        clean = self.publisher(node)
+        for job, (publisher, qos) in enumerate(((local, 1), (local, 2), (clean, 1), (clean, 2))):
+            self.assertEqual(submit(publisher, [job], qos), [job])
+        node.kill()
+        cluster.start().await_state("safe")
+        for worker in workers:
+            worker.reconnect(cluster[1], after_fault=True)
+        work(workers, lambda: all(set(worker.done) == {0, 1, 2, 3} for worker in workers), WAIT)
+        for worker in workers:
+            self.assertEqual((worker.done.count(1), worker.done.count(3)), (1, 1))
 
 
 del Rules

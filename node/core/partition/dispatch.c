@@ -185,6 +185,8 @@ void partitions_tick(struct shard *sh)
     traffic_tell(sh);
     pauses_end(sh);
     stale_routes_end(sh);
+    if (sh->partitions->outage.is_alone)
+        shared_filters_unload(sh);
     if (!sh->partitions->all_linked_ms || peers_get(&sh->node->peers.absent))
         sh->partitions->all_linked_ms = sh->now_ms;
     routes_await(sh);

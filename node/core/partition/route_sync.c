@@ -24,10 +24,11 @@ static void routes_take(struct shard *sh, const struct leadership *lead, struct 
     const bool confirms = !is_late && (sync->stage == SYNC_CONFIRMING || sync->stage == SYNC_SWEEPING);
     struct route_change r;
     for (struct cursor c = cursor_of(routes); route_take(&c, &r);) {
-        if (!is_late || !r.is_gone)
-            routes_partition_change(sh->node->routes, lead->partition, &r, confirms ? sync->at : UINT32_MAX);
-        if (r.group.n && !r.is_gone)
-            shared_filters_add(sh, lead->partition, r.filter);
+        if (is_late && r.is_gone)
+            continue;
+        routes_partition_change(sh->node->routes, lead->partition, &r, confirms ? sync->at : UINT32_MAX);
+        if (r.group.n)
+            shared_filters_change(sh, lead->partition, &r);
     }
 }
 
