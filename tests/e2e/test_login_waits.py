@@ -20,6 +20,7 @@ from user_sources import UNAVAILABLE, Postgres, SourceCase
 ALARM = "logins_waiting"
 PROXY_HEADER = b"PROXY TCP4 192.0.2.1 192.0.2.2 1000 1883\r\n"
 NUMBERS = itertools.count()
+GIVE_UP_SECONDS = 1     # a client that sends packets and leaves sooner after its CONNECT is served all the same
 
 
 class Logins:
@@ -108,6 +109,7 @@ class Leaving(Case):
             for n, (client, _, _) in enumerate(cases):
                 client.send(wire.connect(f"gone{n}", username="u", password=b"gone"))
             until(lambda: node.counted("packets.connect.received") == 1 + len(cases), 30, node.log)
+            time.sleep(GIVE_UP_SECONDS + 0.1)       # the alarm goes by the first login, which is older than these
             until(lambda: "Logins wait for authentication.http" in node.ask("health"), 30, lambda: node.ask("health"))
             for client, end, last in cases:
                 end(client.send(last) if last else client)
