@@ -2,7 +2,8 @@
 #ifndef COVEY_STORAGE_HEADROOM_H
 #define COVEY_STORAGE_HEADROOM_H
 
-/* For a store whose deletions go through a log, and so make it grow before it shrinks. */
+/* Blocks allocated ahead for a store whose deletions go through a log, and so make it grow before it shrinks.
+ */
 
 struct store;
 

@@ -73,8 +73,7 @@ static void outdated_restart(struct mesh *m, uint64_t restored_epoch, struct out
     o.clock_ms = own_time_shown(m->node, o.restored_ms);
     LOG(m->conf.log, LOG_WARNING,
         "cluster store outdated witness=%s what=\"the data directory is from a snapshot; the node starts "
-        "again "
-        "with a new id\"",
+        "again with a new id\"",
         o.is_by_peer ? "peer" : "partition");
     m->conf.restart(m->conf.restart_ctx,
                     &(struct mesh_restart){.key = node_conf(m->node)->partitions.key, .outdated = o});

@@ -7,7 +7,7 @@
 
 #include "node/mesh/mesh_i.h"
 
-/* After peers_recall(). */
+/* Begins the wait for a verdict. Call it after peers_recall(). */
 void own_store_init(struct mesh *m);
 void own_store_tick(struct mesh *m);
 /* Tells the peer a new position, ahead of the frames that wait for it. */

@@ -154,7 +154,7 @@ class Node:
         shutil.rmtree(self.data)
 
     def reboot(self) -> None:
-        """Its next process finds that the machine has been started again."""
+        """The node's next process finds that the machine has been started again."""
         with open(self.boot_id, "w", encoding="ascii") as file:
             file.write(f"{uuid.uuid4()}\n")
 

@@ -69,7 +69,7 @@ void world_node_init(struct world_node *n, struct world *w, uint32_t number)
     store_batch_init(&n->deferred);
 }
 
-/* As node/app does. */
+/* Begins the own time as node/app does. */
 static struct own_time_start time_begin(struct world_node *n)
 {
     struct store_reader *r;

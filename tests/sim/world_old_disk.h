@@ -27,7 +27,7 @@ struct old_disk {
     struct mesh_restart restart;
 };
 
-/* As node/app does at a start, before any other commit. */
+/* Prepares the store as node/app does at a start, before any other commit. */
 struct node_runs old_disk_boot(struct world_node *n);
 void old_disk_mesh_tune(struct world_node *n, struct mesh_conf *conf);
 /* Carries out what the node has asked for in its turn. */

@@ -62,7 +62,7 @@ struct store *host_store(const struct host *h); /* NULL: the same */
 struct writer_stats;
 void host_usage(const struct host *h, uint64_t *used, uint64_t *usable, bool *is_full,
                 struct writer_stats *commits);
-/* As multiraft_fill_overflows(). */
+/* Whether the fill of a replica has not fitted the store. */
 bool host_fill_overflows(const struct host *h);
 
 #endif

@@ -13,7 +13,7 @@ struct start_hold;
 
 /* serve(req, arg) is called for each request whose wait is over. */
 struct start_hold *start_hold_new(struct api *api, void (*serve)(struct evhttp_request *req, void *arg));
-/* Before the connections are closed. NULL is fine. */
+/* Free the hold before its connections are closed. NULL is fine. */
 void start_hold_free(struct start_hold *h);
 /* Returns true if the request waits, or is refused because too many do. */
 bool start_hold_take(struct start_hold *h, struct evhttp_request *req, const char *path, void *arg);

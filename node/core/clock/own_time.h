@@ -56,7 +56,7 @@ void own_time_record(uint8_t out[OWN_TIME_RECORD_N], uint64_t own_ms, int64_t ah
 void own_time_downtime_record(uint8_t out[DOWNTIME_RECORD_N], const struct time_correction *c,
                               int64_t behind_ms);
 
-/* Before the store is loaded. */
+/* Gives the node the result of own_time_begin(). Call it before the store is loaded. */
 void own_time_begun(struct node *n, const struct own_time_start *start);
 /* Then stamps go on as before the start, by what the store has (n 0: nothing). */
 void own_time_stamps_begin(struct node *n, struct bytes record);

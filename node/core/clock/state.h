@@ -37,14 +37,14 @@ struct node_clock {
     struct time_correction correction;
     uint32_t version; /* of the correction; odd while it changes */
 
-    /* Of the thread that calls date_decide(). Moments are monotonic. */
+    /* Only the thread that calls date_decide() uses these fields. Moments are monotonic. */
     uint64_t started_ms, wait_until_ms, stepped_ms;
     int64_t confirmed_ms; /* of the downtime */
     int64_t lead_ms;      /* of the stamps, once the downtime is confirmed */
     bool is_waiting;      /* for the confirmation of a jump */
     bool has_greeted;     /* a peer knows the own time, which therefore cannot go back */
 
-    /* Of shard 0: what the store has. */
+    /* The values that the store has. Only shard 0 uses them. */
     struct {
         uint64_t at_ms;
         int64_t date_ahead_ms, lead_ms, back_ms, doubt_ms, behind_ms;

@@ -33,7 +33,7 @@ struct node_runs {
 
 struct bytes node_run_put(uint8_t out[NODE_RUN_BYTES], const struct node_run *run);
 struct bytes node_runs_put(uint8_t out[NODE_RUNS_BYTES_MAX], const struct node_runs *runs);
-/* Both return false for a wrong length. The list is empty then. */
+/* These two readers return false for a wrong length. The list is empty then. */
 bool node_run_read(struct node_run *out, struct bytes b);
 bool node_runs_read(struct node_runs *out, struct bytes b);
 
@@ -44,8 +44,8 @@ void node_runs_begin(struct node_runs *out, struct store_reader *r, struct store
 
 /* Whether the store with this list lacks a commit of which a witness has heard. */
 bool node_runs_lack(const struct node_runs *runs, const struct node_run *heard);
-/* For such a list: the epoch of the first run since the restore. UINT64_MAX: the last run itself was set
- * back, by a snapshot with memory. */
+/* Returns the epoch of an outdated list's first run since the restore. UINT64_MAX: the last run itself was
+ * set back, by a snapshot with memory. */
 uint64_t node_runs_restored_epoch(const struct node_runs *runs, const struct node_run *heard);
 
 #endif
