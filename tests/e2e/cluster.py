@@ -159,9 +159,8 @@ class Cluster:
 
 def awaits_tables(node):
     log = node.log()
-    if node.program:        # a release without HTTP waits only for the ACL entries
-        return log.rfind("cluster acl awaited") > log.rfind("cluster acl no longer awaited")
-    return log.rfind("cluster tables awaited") > log.rfind("cluster tables current")
+    return (log.rfind("cluster tables awaited") > log.rfind("cluster tables current") or
+            log.rfind("cluster acl awaited") > log.rfind("cluster acl no longer awaited"))      # as 0.2.0 words it
 
 
 def is_up(link):
