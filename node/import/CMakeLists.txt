@@ -30,6 +30,7 @@ covey_library(NAME node_import
     emqx_sources.c
     emqx_tables.c
     emqx_users.c
+    emqx_version.c
     emqx_web_hook.c
     hocon.c
     hocon_items.c

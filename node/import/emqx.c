@@ -239,39 +239,6 @@ static void files_of_5_add(struct emqx *e)
         found_add(e, EMQX_SETTINGS, "data/configs/cluster.hocon", e->exported_settings);
 }
 
-static bool is_conf_of_4(struct bytes text)
-{
-    return import_has_line(text, "listener.tcp.") || import_has_line(text, "zone.external.");
-}
-
-/* Runs before the variables are read, as they may be left over from another version. An emqx.conf with only
- * some names of version 4 shows nothing, since version 5 ignores them. */
-static void folder_version_find(struct emqx *e)
-{
-    const char *name = emqx_mounted(e, "etc/emqx.conf"), *why;
-    uint32_t n = 0;
-    const char *read = name ? e->i->read(e->i->ctx, name, name, &n, &why) : NULL;
-    if (!read)
-        return;
-    const struct bytes text = bytes_of(read, n);
-    const bool may_be_4 = import_has_line(text, "listener.") || import_has_line(text, "zone.") ||
-                          import_has_line(text, "allow_anonymous") || import_has_line(text, "acl_") ||
-                          emqx_mounted(e, "etc/plugins/");
-    e->is_4 = is_conf_of_4(text);
-    e->is_5 = !e->is_4 && (!may_be_4 || import_has_line(text, "node {"));
-    e->folder_version = e->is_4 ? 4 : e->is_5 ? 5 : 0;
-}
-
-/* An image's tag may be older than the image, as "latest" is, so a given folder counts more. */
-static void version_of_folder_take(struct emqx *e)
-{
-    const struct emqx_file *f = role_find(e, "emqx.conf");
-    if (f && (!e->is_5 || import_is_in_given_folder(e->i, EMQX_HOME "etc")) && is_conf_of_4(f->text)) {
-        e->is_4 = true;
-        e->is_5 = false;
-    }
-}
-
 /* An override file counts last, wherever it stands on the command line. */
 static void variables_read(struct emqx *e, struct emqx_variables *to)
 {
@@ -390,10 +357,10 @@ static void lone_settings_name(struct emqx *e)
 static void all_read(struct emqx *e)
 {
     struct emqx_variables variables = {0};
-    folder_version_find(e);
+    emqx_version_by_folder(e);
     variables_read(e, &variables);
     mounted_add(e, EMQX_SETTINGS, "etc/emqx.conf");
-    version_of_folder_take(e);
+    emqx_version_by_conf(e, role_find(e, "emqx.conf"));
     if (!e->is_4)
         files_of_5_add(e);
     if (e->is_4 || !import_is_in_given_folder(e->i, EMQX_HOME "etc")) {
@@ -411,7 +378,9 @@ static void all_read(struct emqx *e)
 
 static void all_take(struct emqx *e)
 {
-    emqx_version_settle(e);
+    emqx_version_by_settings(e);
+    emqx_names_update(e);
+    emqx_version_guess_name(e);
     unread_files_name(e);
     emqx_shipped_settings(e);
     emqx_exhook(e);

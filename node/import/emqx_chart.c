@@ -243,9 +243,9 @@ bool emqx_chart_take(struct emqx *e, struct emqx_variables *to, struct compose *
     compose_members_each(c, compose_member(c, h.values, "emqxConfig"), on_chart_variable, &h);
     compose_members_each(c, h.values, on_chart_key, &h);
     if (*tag)
-        emqx_image_take(e, import_text(c->i, "emqx:%s", tag));
-    else if (!e->is_5 && !h.has_names_of_5)
-        e->is_4 |= has_chart_files(c, h.values);
+        emqx_version_by_image(e, import_text(c->i, "emqx:%s", tag));
+    else if (!h.has_names_of_5 && has_chart_files(c, h.values))
+        emqx_version_by_old_chart(e);
     chart_files_take(c, &h, *tag || e->is_5);
     import_remind(
         c->i, c->i->service.place,

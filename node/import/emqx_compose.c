@@ -3,8 +3,6 @@
 #include "node/import/emqx_i.h"
 #include "node/import/container/mounts.h"
 
-#include <ctype.h>
-
 /* The service of a Compose file that runs EMQX: its image and its variables. */
 
 struct variable_reader {
@@ -105,26 +103,12 @@ bool emqx_is_image(const char *image)
     return import_is_among(import_base_name(image), "emqx emqx:* emqx@* emqx-enterprise* emqx-ee*");
 }
 
-void emqx_image_take(struct emqx *e, const char *image)
-{
-    const char *tag = compose_image_tag(image);
-    e->has_version_tag = isdigit((uint8_t)tag[*tag == 'v']);
-    e->is_4 = e->folder_version == 4 || import_is_among(tag, "4.* v4.* 4 3.* v3.*");
-    e->is_5 = *image && !e->is_4 && !strchr(image, '$') && !e->i->service.is_built;
-    e->predates_base_hocon = e->is_5 && import_is_among(tag, "5.0* 5.1 5.1.* 5.2* 5.3* 5.4* 5.5* 5.6* 5.7* "
-                                                             "5.8.0* 5.8.1 5.8.2 5.8.3");
-    e->is_5 |= e->folder_version == 5 && !e->is_4;
-}
-
 /* The importer follows no command, and its advice to remove one must not lose the plugins that it loads. */
 static void command_plugins_name(struct compose *c, yaml_node_t *command)
 {
-    enum { COMMAND_WORDS_MAX = 100, COMMAND_PLUGINS_MAX = 20 };
+    enum { COMMAND_PLUGINS_MAX = 20 };
     static const char load[] = "plugins load ", blanks[] = " \t\"'";
-    const char *text = "";
-    yaml_node_t *one;
-    for (size_t n = 0; n < COMMAND_WORDS_MAX && (one = compose_element(c, command, n)); n++)
-        text = import_text(c->i, "%s %.4000s", text, compose_text(c, one));
+    const char *text = compose_words(c, command);
     for (unsigned n = 0; n < COMMAND_PLUGINS_MAX && (text = strstr(text, load)); n++) {
         text += strlen(load) + strspn(text + strlen(load), blanks);
         import_widen(c->i, compose_place(c, command),
@@ -137,7 +121,7 @@ static void command_plugins_name(struct compose *c, yaml_node_t *command)
 static void emqx_service_take(struct compose *c, yaml_node_t *service)
 {
     if (compose_member(c, service, "image"))
-        emqx_image_take(reader_of(c)->e, compose_member_text(c, service, "image"));
+        emqx_version_by_image(reader_of(c)->e, compose_member_text(c, service, "image"));
     command_plugins_name(c, compose_member(c, service, "entrypoint"));
     command_plugins_name(c, compose_member(c, service, "command"));
     env_files_take(c, compose_member(c, service, "env_file"));

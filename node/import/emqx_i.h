@@ -58,6 +58,7 @@ struct emqx {
     const char *main;       /* the main file with settings or variables; NULL: none was given */
     bool has_settings_file; /* not only variables and the files of plugins */
     bool has_cluster_hocon; /* what the dashboard of version 5 has saved is known */
+    bool has_old_access;    /* a setting about access has a name of version 4 */
     bool is_4;
     bool is_5;          /* surely: neither is set if the files fit both */
     bool has_other_ids; /* EMQX gave clients their ids in a way that Covey lacks, so here they choose them */
@@ -102,8 +103,14 @@ void emqx_compose_read(struct emqx *e, struct emqx_variables *to, const char *fi
 struct compose;
 bool emqx_chart_take(struct emqx *e, struct emqx_variables *to, struct compose *c);
 bool emqx_is_image(const char *image);
-/* Takes the version from an image such as "emqx/emqx:4.4.19". */
-void emqx_image_take(struct emqx *e, const char *image);
+
+/* The evidence of the version: the given folder etc; an image such as "emqx/emqx:4.4.19"; keys that only the
+ * chart of version 4 has; emqx.conf, which may be NULL; the names of all settings. */
+void emqx_version_by_folder(struct emqx *e);
+void emqx_version_by_image(struct emqx *e, const char *image);
+void emqx_version_by_old_chart(struct emqx *e);
+void emqx_version_by_conf(struct emqx *e, const struct emqx_file *f);
+void emqx_version_by_settings(struct emqx *e);
 
 void emqx_file_put(struct emqx *e, struct emqx_file file);
 /* Reads a file of the command line, and adds it to e->files. */
@@ -150,8 +157,10 @@ bool emqx_is_on(const struct hocon_item *item);
 
 /* ---- the steps of an import, in their order ------------------------------------------------------- */
 
-/* Finds the version, and gives the settings of version 4 the names of version 5. */
-void emqx_version_settle(struct emqx *e);
+/* Gives the settings of version 4 the names of version 5. */
+void emqx_names_update(struct emqx *e);
+/* Warns if the version is a guess on which access depends. */
+void emqx_version_guess_name(struct emqx *e);
 /* Adds what the files of version 4's image set, where the input has only variables. */
 void emqx_shipped_settings(struct emqx *e);
 void emqx_exhook(struct emqx *e);

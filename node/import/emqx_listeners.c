@@ -235,8 +235,7 @@ static void tls_take(struct emqx *e, struct import_listener *l)
         "it has no certificate of its own, and everybody has the key of EMQX's; make one "
         "with deploy/make-certs and set its ssl_options.certfile";
     const struct hocon_item *verify = hocon_take(&e->conf, l->under, "ssl_options.verify"), *crl;
-    const char *bind = import_get(e->i, import_listener_key(e->i, l, "bind"));
-    const char *port = strchr(bind, ':') ? strrchr(bind, ':') + 1 : bind;
+    const char *port = import_bind_port(import_get(e->i, import_listener_key(e->i, l, "bind")));
     const bool is_trial = emqx_trial_listener_close(e, l, port);
     const bool has_certificate = !is_trial && file_take(e, l, "certfile", no_certificate);
     if (!is_trial)

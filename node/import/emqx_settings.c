@@ -54,35 +54,10 @@ static const char *path_update(struct import *i, const char *path)
     return listener_path(i, path);
 }
 
-/* Version 5 ignores what version 4 says about access, so a container's variables may be left over. */
-static void version_guess_name(struct emqx *e)
+void emqx_names_update(struct emqx *e)
 {
-    const struct import_service *s = &e->i->service;
-    const bool is_shown =
-        e->is_4 ? emqx_is_in_a_file(e, "listeners") : e->has_settings_file || e->has_cluster_hocon;
-    if ((e->is_chart || s->name) && !e->has_version_tag && !is_shown)
-        import_widen(e->i, s->place,
-                     "the version of EMQX is only guessed to be %d, and 4 and 5 give different access with "
-                     "these settings; %s, or give EMQX's folders etc and data",
-                     e->is_4 ? 4 : 5,
-                     e->is_chart ? "set image.tag" : "write the version into the image's tag");
-}
-
-void emqx_version_settle(struct emqx *e)
-{
-    bool has_old_access = false, has_old = e->main && e->plugins.names,
-         has_new = e->has_cluster_hocon || emqx_file_find(e, EMQX_TABLE);
-    for (struct hocon_item *item = e->conf.v; item < e->conf.v + e->conf.n; item++) {
-        has_old |= import_is_among(item->path, "listener.* zone.* allow_anonymous acl_nomatch acl_file "
-                                               "auth.* web.hook.* management.* dashboard.default_user.*");
-        has_old_access |= import_is_among(item->path, "listener.* zone.* allow_anonymous acl_* auth.*");
-        has_new |= import_is_among(item->path, "listeners.* zones.* authentication* authorization.*");
+    for (struct hocon_item *item = e->conf.v; item < e->conf.v + e->conf.n; item++)
         hocon_move(&e->conf, item, path_update(e->i, item->path));
-    }
-    e->is_5 |= has_new && !e->is_4;
-    e->is_4 |= has_old && !e->is_5;
-    if (e->is_4 || has_old_access)
-        version_guess_name(e);
 }
 
 /* ---- settings with the same name ------------------------------------------------------------------ */

@@ -249,6 +249,8 @@ struct import_listener *import_listener_add(struct import *i, struct import_plac
                                             const char *name);
 /* "listeners.tcp.default.NAME" */
 const char *import_listener_key(struct import *i, const struct import_listener *l, const char *name);
+/* The port of a listener's bind, which may have an address before it. */
+const char *import_bind_port(const char *bind);
 /* Disables a listener that would admit others than before; why ends the note. */
 void import_listener_close(struct import *i, struct import_listener *l, struct import_place place,
                            const char *why);

@@ -67,6 +67,12 @@ static struct import_place main_place(const struct import *i)
     return (struct import_place){file && *file ? file : "covey.yaml", 0};
 }
 
+const char *import_bind_port(const char *bind)
+{
+    const char *colon = strrchr(bind, ':');
+    return colon ? colon + 1 : bind;
+}
+
 /* From where clients reach a listener, from near to far. */
 enum reach { REACH_NONE, REACH_LOOPBACK, REACH_NETWORK, REACH_PUBLISHED };
 
@@ -77,7 +83,7 @@ static enum reach reach_of(struct import *i, const struct import_listener *l)
         return REACH_NONE;
     if (!bind || import_is_among(bind, "127.* [::1]* localhost* /*"))
         return REACH_LOOPBACK;
-    const char *port = strchr(bind, ':') ? strrchr(bind, ':') + 1 : bind;
+    const char *port = import_bind_port(bind);
     return i->service.ports && import_is_among(port, i->service.ports) ? REACH_PUBLISHED : REACH_NETWORK;
 }
 

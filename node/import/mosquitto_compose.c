@@ -14,8 +14,6 @@
 #define COMMAND_GAPS  " \t\r\n\"';"
 #define COMMAND_PLAIN "mosquitto /usr/sbin/mosquitto /docker-entrypoint.sh exec sh /bin/sh -v --verbose"
 
-enum { COMMAND_WORDS_MAX = 200 };
-
 /* The command line of the importer, and that of the container. */
 struct origin {
     struct mosquitto *m;
@@ -25,21 +23,13 @@ struct origin {
 
 /* ---- the service ---------------------------------------------------------------------------------- */
 
-static const char *words_of(struct compose *c, yaml_node_t *list)
-{
-    const char *words = "";
-    yaml_node_t *one;
-    for (size_t n = 0; n < COMMAND_WORDS_MAX && (one = compose_element(c, list, n)); n++)
-        words = import_text(c->i, "%s %.4000s", words, compose_text(c, one));
-    return words;
-}
-
 /* The image also runs clients such as mosquitto_sub, and jobs that write a password file. */
 static enum compose_evidence mosquitto_evidence(struct compose *c, const char *name, yaml_node_t *service)
 {
     const char *image = compose_member_text(c, service, "image");
-    const char *command = import_text(c->i, "%s%s", words_of(c, compose_member(c, service, "entrypoint")),
-                                      words_of(c, compose_member(c, service, "command")));
+    const char *command =
+        import_text(c->i, "%s%s", compose_words(c, compose_member(c, service, "entrypoint")),
+                    compose_words(c, compose_member(c, service, "command")));
     if (strstr(image, "exporter") || (strstr(command, "mosquitto_") && !strstr(command, "mosquitto -")))
         return BY_NOTHING;
     if (strstr(import_base_name(image), "mosquitto"))
@@ -50,7 +40,7 @@ static enum compose_evidence mosquitto_evidence(struct compose *c, const char *n
     if (strstr(name, "mosquitto") || strstr(compose_text(c, build), "mosquitto") ||
         strstr(compose_member_text(c, build, "context"), "mosquitto"))
         return BY_NAME;
-    if (strstr(words_of(c, compose_member(c, service, "volumes")), ":" IMAGE_HOME "/"))
+    if (strstr(compose_words(c, compose_member(c, service, "volumes")), ":" IMAGE_HOME "/"))
         return BY_SETTING;
     return import_is_among(name, "mqtt broker mqtt-broker mqtt_broker") ? BY_VARIABLE : BY_NOTHING;
 }
@@ -61,9 +51,9 @@ static void mosquitto_service_take(struct compose *c, yaml_node_t *service)
     if (compose_member(c, service, "image"))
         o->image = compose_member_text(c, service, "image");
     if (compose_member(c, service, "entrypoint"))
-        o->entrypoint = words_of(c, compose_member(c, service, "entrypoint"));
+        o->entrypoint = compose_words(c, compose_member(c, service, "entrypoint"));
     if (compose_member(c, service, "command"))
-        o->command = words_of(c, compose_member(c, service, "command"));
+        o->command = compose_words(c, compose_member(c, service, "command"));
 }
 
 static void compose_file_read(struct origin *o, const char *file)

@@ -85,6 +85,16 @@ yaml_node_t *compose_element(struct compose *c, yaml_node_t *list, size_t n)
     return n < (size_t)(list->data.sequence.items.top - first) ? node_at(c, first[n]) : NULL;
 }
 
+const char *compose_words(struct compose *c, yaml_node_t *list)
+{
+    enum { WORDS_MAX = 200 };
+    const char *words = "";
+    yaml_node_t *one;
+    for (size_t n = 0; n < WORDS_MAX && (one = compose_element(c, list, n)); n++)
+        words = import_text(c->i, "%s %.4000s", words, compose_text(c, one));
+    return words;
+}
+
 void compose_members_each(struct compose *c, yaml_node_t *map, compose_member_fn *fn, void *ctx)
 {
     if (!map || map->type != YAML_MAPPING_NODE)

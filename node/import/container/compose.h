@@ -64,6 +64,8 @@ struct import_place compose_place(const struct compose *c, const yaml_node_t *no
 const char *compose_text(const struct compose *c, const yaml_node_t *node);
 /* The n-th element of a list; anything else is a list of one. NULL: there are no more. */
 yaml_node_t *compose_element(struct compose *c, yaml_node_t *list, size_t n);
+/* The first 200 elements of a list, such as a command, each behind a blank. */
+const char *compose_words(struct compose *c, yaml_node_t *list);
 /* Calls fn for the members of a map, so that of two with one name the one that counts comes later. */
 void compose_members_each(struct compose *c, yaml_node_t *map, compose_member_fn *fn, void *ctx);
 yaml_node_t *compose_member(struct compose *c, yaml_node_t *map, const char *name);
