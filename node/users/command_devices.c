@@ -208,7 +208,7 @@ const struct command commands_devices[] = {
     {"devices", "switch", "authentication|authorization on|off [--dry-run]",
      "Make all nodes use these users, or their ACL", 2, 3,
      COMMAND_CHANGES | COMMAND_REPLICATES | COMMAND_COSTS, .run = device_switch_set,
-     .does = "turn/Turned {0} {1} on all nodes",
+     .does = "turn/Turned {0} {1} for all nodes",
      COMMAND_ASKS("Connected clients that are shut out while it is on", "/clients", "clientid",
                   .query = {"shut_out_by={0}"})},
     {"devices", "changes", "", "List the latest changes of these users, their ACL and the switches", 0, 0,

@@ -188,6 +188,23 @@ class Grammar(Case):
         with terminal(node, "ctl", "history", "crate", columns=70) as keyboard:
             self.assertLessEqual(max(map(len, read_until(keyboard, "did you mean").splitlines())), 70)
 
+    def test_a_terminal_gets_singulars_and_the_words_of_the_manual(self) -> None:
+        node = self.node()
+        self.connected(node, "pump").subscribe("commands/pump", 1)
+        node.ask("acl", "add", "allow", "user", "no rule fits", "publish", "a")
+        node.ask("acl", "add", "allow", "all", "subscribe", "commands/#")
+        self.assertIn("Turned authorization on for all nodes.\n", at_terminal(node, "devices switch authorization on --yes")[1])
+        for words, piped, shown in (
+                ("why client pump", "with 1 subscriptions and 0 messages", "with 1 subscription and 0 messages"),
+                ("why client pump --json", "with 1 subscriptions", "with 1 subscriptions"),
+                ("acl check publish a", "deny: no rule fits", "deny: no entry matches"),
+                ("acl check subscribe commands/a", "allow by rule 2 of the dashboard: ", "allow by entry 2 of the built-in database: "),
+                ("acl list", 'dashboard: allow user "no rule fits"', 'built-in: allow user "no rule fits"'),
+                ("acl list", "deny where no rule fits", "deny where no entry matches")):
+            with self.subTest(words):
+                self.assertIn(piped, node.ask(*words.split()))
+                self.assertIn(shown, at_terminal(node, words)[1])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -5,6 +5,7 @@
 
 #include "node/admin/settings/setting_file.h"
 #include "node/app/cli/progress.h"
+#include "node/app/cli/terminal.h"
 #include "node/app/config/folder.h"
 #include "node/app/migration.h"
 #include "node/backup/missing_access.h"
@@ -150,12 +151,10 @@ static void report(struct run *r, const char *verb)
     if (r->secrets.skips_sealed && r->secrets.has_sealed)
         text_add(&r->notes,
                  "Its secrets are encrypted, and were not checked. A restore needs the passphrase file.\n");
-    if (lacking.n)
-        fwrite(lacking.p, 1, lacking.n, stdout);
+    terminal_counts_write(stdout, terminal_is_output(), bytes_of(lacking.p, lacking.n));
     text_fini(&lacking);
     fflush(stdout);
-    if (r->notes.n)
-        fwrite(r->notes.p, 1, r->notes.n, stderr);
+    terminal_counts_write(stderr, isatty(STDERR_FILENO), bytes_of(r->notes.p, r->notes.n));
 }
 
 static void run_fini(struct run *r)

@@ -41,10 +41,42 @@ static void switch_advice_print(const struct config *conf, const char *text, con
                 (int)(advice - text), text, device_unused_text, switch_name(s));
 }
 
+/* Scripts parse the released phrases of `covey ctl acl`. A terminal gets the words of the manual. */
+static const struct {
+    const char *released, *shown;
+} acl_phrases[] = {
+    {"no rule fits", "no entry matches"},
+    {" by rule ", " by entry "},
+    {" of the dashboard: ", " of the built-in database: "},
+    {"  dashboard: ", "  built-in: "},
+    {"refused  rule", "refused  entry"},
+};
+
+/* An entry's own names and topics stay as they are: those with blanks are in quotes. */
+static void acl_line_print(const char *text)
+{
+    for (size_t i = 0; i < array_len(acl_phrases); i++) {
+        const char *at = strstr(text, acl_phrases[i].released);
+        if (!at || at > text + strcspn(text, "\""))
+            continue;
+        fprintf(terminal_answers(), "%.*s%s", (int)(at - text), text, acl_phrases[i].shown);
+        text = at + strlen(acl_phrases[i].released);
+    }
+    fputs(text, terminal_answers());
+}
+
+/* Other answers may show payloads. */
+static bool has_counts(const struct command *m)
+{
+    return command_changes(m) || strcmp(m->group, "why") == 0 || strcmp(m->group, "cluster") == 0 ||
+           strcmp(m->group, "alarms") == 0;
+}
+
 static void answer_line_print(struct answer_filter *f)
 {
     *text_room(&f->pending, 1) = 0;
     const char *text = f->pending.p, *advice = f->is_terminal ? strstr(text, device_unused_text) : NULL;
+    const bool is_json = *text == '{' || *text == '[';
     if (advice && strchr(advice, '\n') == text + f->pending.n - 1)
         return; /* the second line of the advice follows */
     if (advice) {
@@ -54,7 +86,9 @@ static void answer_line_print(struct answer_filter *f)
             fputs(text, stderr);
     } else if (f->done.n && strcmp(text, "ok\n") == 0) {
         done_print(f);
-    } else if (command_changes(f->command)) {
+    } else if (f->is_terminal && !is_json && strcmp(f->command->group, "acl") == 0) {
+        acl_line_print(text);
+    } else if (!is_json && has_counts(f->command)) {
         terminal_counts_write(terminal_answers(), f->is_terminal, bytes_str(text));
     } else {
         fputs(text, terminal_answers());

@@ -64,46 +64,92 @@ FILE *terminal_answers(void)
     return answers;
 }
 
-/* Writes the singular of a count such as " 1 sessions" at the start of the text. Returns how much it has
- * read. */
-static size_t singular_write(FILE *out, struct bytes text)
+/* What follows a count in the node's texts. The first row that matches applies. */
+static const struct {
+    const char *plural, *singular;
+} counted[] = {
+    {"messages wait", "message waits"},
+    {"messages to it were", "message to it was"},
+    {"messages of a bridge that no node runs are", "message of a bridge that no node runs is"},
+    {"messages of a deleted action wait", "message of a deleted action waits"},
+    {"messages", "message"},
+    {"queued messages", "queued message"},
+    {"other queued messages", "other queued message"},
+    {"retained messages", "retained message"},
+    {"delayed messages", "delayed message"},
+    {"sessions", "session"},
+    {"offline sessions", "offline session"},
+    {"subscriptions", "subscription"},
+    {"clients", "client"},
+    {"connections", "connection"},
+    {"histories", "history"},
+    {"bans", "ban"},
+    {"users and rules of devices", "user or rule of devices"},
+    {"users", "user"},
+    {"API keys", "API key"},
+    {"passwords of connectors and actions", "password of a connector or action"},
+    {"rules", "rule"},
+    {"connectors", "connector"},
+    {"actions", "action"},
+    {"sources", "source"},
+    {"waiting requests", "waiting request"},
+    {"cluster settings", "cluster setting"},
+    {"switches that are", "switch that is"},
+    {"partitions would go on from their longest copy, and may lose their",
+     "partition would go on from its longest copy, and may lose its"},
+    {"partitions have", "partition has"},
+    {"partitions are damaged and wait", "partition is damaged and waits"},
+    {"damaged records or pages", "damaged record or page"},
+    {"damaged records had no good replica and are", "damaged record had no good replica and is"},
+    {"damaged records", "damaged record"},
+    {"records", "record"},
+    {"commits have", "commit has"},
+    {"lines are", "line is"},
+    {"jobs wait", "job waits"},
+    {"jobs of a group that is no longer configured are", "job of a group that is no longer configured is"},
+    {"dead letters wait", "dead letter waits"},
+    {"dead letters", "dead letter"},
+    {"wait behind", "waits behind"},
+};
+
+static bool is_count_of_one(struct bytes text, size_t at)
 {
-    static const char *const nouns[] = {"session",
-                                        "subscription",
-                                        "message",
-                                        "queued message",
-                                        "retained message",
-                                        "delayed message",
-                                        "ban",
-                                        "user",
-                                        "API key",
-                                        "rule",
-                                        "connector",
-                                        "action",
-                                        "waiting request",
-                                        "source",
-                                        "cluster setting",
-                                        "client"};
-    for (size_t i = 0; i < array_len(nouns); i++) {
-        char plural[32];
-        const size_t n = (size_t)snprintf(plural, sizeof plural, " 1 %ss", nouns[i]);
-        if (bytes_starts(text, bytes_of(plural, n)) && !bytes_starts(text, bytes_str(" 1 users and"))) {
-            fwrite(plural, 1, n - 1, out);
-            return n;
+    const bool is_qos = at >= 4 && memcmp(text.p + at - 4, "QoS ", 4) == 0;
+    return (!at || text.p[at - 1] == ' ') && !is_qos &&
+           bytes_starts(bytes_of(text.p + at, text.n - at), bytes_str("1 "));
+}
+
+/* Appends the singular of the plural at the start of the text. Returns the plural's length, or 0. */
+static size_t singular_put(struct text *out, struct bytes text)
+{
+    for (size_t i = 0; i < array_len(counted); i++) {
+        if (bytes_starts(text, bytes_str(counted[i].plural))) {
+            text_add(out, counted[i].singular);
+            return strlen(counted[i].plural);
         }
     }
     return 0;
 }
 
-void terminal_counts_write(FILE *out, bool is_terminal, struct bytes text)
+static void counts_put(struct text *out, struct bytes text)
 {
     for (size_t at = 0; at < text.n;) {
-        const size_t n =
-            is_terminal && text.p[at] == ' ' ? singular_write(out, bytes_of(text.p + at, text.n - at)) : 0;
-        if (!n)
-            fputc(text.p[at], out);
-        at += n ? n : 1;
+        const bool is_one = is_count_of_one(text, at);
+        const size_t n = is_one ? strlen("1 ") : 1;
+        text_append(out, bytes_of(text.p + at, n));
+        at += n;
+        if (is_one)
+            at += singular_put(out, bytes_of(text.p + at, text.n - at));
     }
+}
+
+void terminal_counts_write(FILE *out, bool is_terminal, struct bytes text)
+{
+    struct text shown = {0};
+    (is_terminal ? counts_put : text_append)(&shown, text);
+    if (shown.n)
+        fwrite(shown.p, 1, shown.n, out);
+    text_fini(&shown);
 }
 
 static size_t terminal_columns(size_t if_unknown)
@@ -129,9 +175,11 @@ void terminal_usage_print(const char *name, const char *args)
 void terminal_paragraph_print(const char *head, int indent, struct bytes text)
 {
     const size_t columns = terminal_columns(WIDTH_USUAL), width = columns < WIDTH_MAX ? columns : WIDTH_MAX;
-    struct text shown = {0};
+    struct text worded = {0}, shown = {0};
     size_t column = (size_t)printf("%-*s", indent, head);
-    text_shown(&shown, text);
+    counts_put(&worded, text);
+    text_shown(&shown, bytes_of(worded.p, worded.n));
+    text_fini(&worded);
     for (size_t at = 0, n; at < shown.n; at += n + 1) {
         const char *blank = memchr(shown.p + at, ' ', shown.n - at);
         n = blank ? (size_t)(blank - shown.p) - at : shown.n - at;
