@@ -190,13 +190,17 @@ class Grammar(Case):
 
     def test_a_terminal_gets_singulars_and_the_words_of_the_manual(self) -> None:
         node = self.node()
-        self.connected(node, "pump").subscribe("commands/pump", 1)
+        pump = self.connected(node, "pump", props=[(wire.SESSION_EXPIRY, 600)])
+        pump.subscribe("commands/pump", 1)
+        pump.disconnect()
+        until(lambda: "is offline" in node.ask("why", "client", "pump"), 30, "the disconnect")
+        self.connected(node).publish("commands/pump", b"", qos=1)
         node.ask("acl", "add", "allow", "user", "no rule fits", "publish", "a")
         node.ask("acl", "add", "allow", "all", "subscribe", "commands/#")
         self.assertIn("Turned authorization on for all nodes.\n", at_terminal(node, "devices switch authorization on --yes")[1])
         for words, piped, shown in (
-                ("why client pump", "with 1 subscriptions and 0 messages", "with 1 subscription and 0 messages"),
-                ("why client pump --json", "with 1 subscriptions", "with 1 subscriptions"),
+                ("why client pump", "with 1 messages waiting.\n  - 1 messages wait in", "with 1 message waiting.\n  - 1 message waits in"),
+                ("why client pump --json", "with 1 messages waiting", "with 1 messages waiting"),
                 ("acl check publish a", "deny: no rule fits", "deny: no entry matches"),
                 ("acl check subscribe commands/a", "allow by rule 2 of the dashboard: ", "allow by entry 2 of the built-in database: "),
                 ("acl list", 'dashboard: allow user "no rule fits"', 'built-in: allow user "no rule fits"'),

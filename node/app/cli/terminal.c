@@ -6,6 +6,7 @@
 #include "proto/base/log.h"
 #include "proto/base/utf8.h"
 
+#include <ctype.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -64,7 +65,7 @@ FILE *terminal_answers(void)
     return answers;
 }
 
-/* What follows a count in the node's texts. The first row that matches applies. */
+/* What follows a count in the node's texts. The first row that matches whole words applies. */
 static const struct {
     const char *plural, *singular;
 } counted[] = {
@@ -123,9 +124,10 @@ static bool is_count_of_one(struct bytes text, size_t at)
 static size_t singular_put(struct text *out, struct bytes text)
 {
     for (size_t i = 0; i < array_len(counted); i++) {
-        if (bytes_starts(text, bytes_str(counted[i].plural))) {
+        const struct bytes plural = bytes_str(counted[i].plural);
+        if (bytes_starts(text, plural) && (text.n == plural.n || !isalpha(text.p[plural.n]))) {
             text_add(out, counted[i].singular);
-            return strlen(counted[i].plural);
+            return plural.n;
         }
     }
     return 0;
