@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/import/container/compose.h"
+#include "node/import/container/mounts.h"
 #include "node/import/emqx_i.h"
 
 #include <ctype.h>
