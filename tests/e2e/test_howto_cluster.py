@@ -32,16 +32,16 @@ set -x
 """
 
 
-def blocks(page: str, heading: str) -> list[str]:
+def blocks(page: str, heading: str, languages: str = r"\w+") -> list[str]:
     """The code blocks of a section."""
     with open(os.path.join(ROOT, page), encoding="utf-8") as file:
         section = re.split(r"(?m)^##+ ", file.read().split(f"# {heading}\n")[1])[0]
-    return re.findall(r"(?ms)^```\w+\n(.*?)^```", section)
+    return re.findall(rf"(?ms)^```(?:{languages})\n(.*?)^```", section)
 
 
 def recipe(heading: str, page: str = "cluster") -> str:
-    """The last code block of a section of the manual."""
-    return blocks(f"docs/operations/{page}.md", heading)[-1]
+    """The last code block of a section of the manual, except those that show output."""
+    return blocks(f"docs/operations/{page}.md", heading, "console|sh|yaml")[-1]
 
 
 class Recipes(Case):
@@ -74,6 +74,10 @@ class Recipes(Case):
         self.assertRegex(printed, r"(?ms)^first$.*^n2 is running already.*^n3 is running \(")
         self.assertRegex(printed, r"(?m)^  first login +user admin, password \w+$")
         self.assertIn("If deploy/quickstart has started it: deploy/quickstart --stop", printed)
+
+    def test_the_example_of_the_guarantees(self) -> None:
+        typed, shown = blocks("docs/operations/guarantees.md", "Lose a node, and keep its messages")
+        self.assertIn(shown, self.typed(typed))
 
     def test_a_node_is_added_and_taken_out(self) -> None:
         settings = recipe("Set up a cluster by files", "join").replace("covey@n2", "covey@n4").replace("/etc/covey/", "")
