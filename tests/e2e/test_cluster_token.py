@@ -164,7 +164,7 @@ class Story(TokenCase):
         self.addCleanup(bridge.remove)
         machines = self.machines(3, bridge=bridge)
         self.data_make(machines[0], {})
-        init, join, check = (line for block in blocks("docs/operations/cluster.md", "Set up a cluster") for line in block.splitlines())
+        init, join, check = (line for block in blocks("docs/operations/cluster.md", "Set up a cluster", "console") for line in block.splitlines())
         command = machines.typed(0, init).stdout
         joins = [subprocess.Popen([harness.program(), "--config", node.conf, *join.replace("TOKEN", token_of(command)).split("#")[0].split()[1:]],
                                   env=harness.environment(), stderr=subprocess.PIPE, text=True) for node in machines.nodes[1:]]
