@@ -23,8 +23,10 @@ chown() { :; }
 """
 
 
-def blocks(language: str) -> list[str]:
-    return re.findall(rf"(?ms)^```{language}\n(.*?)^```", PAGE.read_text(encoding="utf-8"))
+def blocks(language: str, before: str = "") -> list[str]:
+    """The code blocks of the page, or those above the text `before`."""
+    page = PAGE.read_text(encoding="utf-8")
+    return re.findall(rf"(?ms)^```{language}\n(.*?)^```", page[:page.index(before)] if before else page)
 
 
 class Tutorial:
@@ -56,10 +58,10 @@ class Tutorial:
             raise AssertionError(f"status {done.returncode} on machine {machine + 1}:\n{commands}\n{done.stdout}")
         return done.stdout
 
-    def follow(self) -> str:
-        """Types every block but the first, which builds the package. Returns what they print."""
+    def follow(self, before: str = "") -> str:
+        """Types the blocks(), except the first, which builds the package. Returns what they print."""
         printed = ""
-        for block in blocks("console")[1:]:
+        for block in blocks("console", before)[1:]:
             token = re.search(r"covey cluster join (covey1_\S+)", printed)
             for machine in MACHINES_BY_COMMENT.get(block.splitlines()[0], (0,)):
                 printed += self.type_in(machine, block.replace("TOKEN", token[1]) if token else block)
