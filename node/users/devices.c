@@ -9,6 +9,7 @@
 #include "node/io/access/acl_file.h"
 #include "node/io/devices/registry_merge.h"
 #include "node/io/io.h"
+#include "node/tables/tables.h"
 #include "node/users/undo_log.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -346,13 +347,30 @@ void devices_merge(struct devices *d, const json_t *items)
     change_submit(c, NULL, NULL);
 }
 
+struct importing {
+    struct logging logging;
+    json_t *items; /* for the other nodes, which fetch the records beyond TABLES_ITEMS_MAX */
+};
+
+static void on_imported(void *importing, const struct registry_record *before,
+                        const struct registry_record *after)
+{
+    struct importing *i = importing;
+    own_edit_log(&i->logging, before, after);
+    if (json_array_size(i->items) < TABLES_ITEMS_MAX)
+        json_push(i->items, device_item(after));
+}
+
 void devices_load_imported(struct devices *d, struct device_change *change, struct store *store)
 {
     struct change *c = change_new(&d->changes);
-    struct logging logging = {d->conf.undo_log, change, &c->batch};
+    struct importing importing = {{d->conf.undo_log, change, &c->batch}, json_array()};
     if (registry_load_imported(d->conf.registry, store,
-                               &(struct registry_import){&c->batch, own_edit_log, &logging}) == OK)
+                               &(struct registry_import){&c->batch, on_imported, &importing}) == OK)
         registry_rules_set(d->conf.registry, d->conf.acl_file, d->conf.log);
+    if (d->changes.tell)
+        d->changes.tell(d->changes.tell_ctx, json_incref(importing.items), NULL, NULL);
+    json_decref(importing.items);
     undo_log_flush(d->conf.undo_log, &c->batch);
     change_submit(c, NULL, NULL);
 }

@@ -229,6 +229,17 @@ class TwoNodes(ImportCase):
         until(lambda: len(self.ctl(nodes[1], "devices", "list").split()) == 2500, 30, "all users")
         self.comes_in(nodes[1], "press-999", "secret")
 
+    def test_the_users_of_an_export_are_at_the_other_node_when_the_import_returns(self) -> None:
+        self.needs_covey()
+        nodes = self.cluster(2, ON)
+        export = os.path.join(nodes[0].dir, "export")
+        self.imported(nodes[0], f"user_id,password_hash\npress,{BCRYPT_HASH}\n".encode())
+        self.ctl(nodes[0], "export", export)
+        for _ in range(3):
+            self.ctl(nodes[0], "devices", "del", "press")
+            self.assertNotIn("Warning", self.ctl(nodes[0], "import", export))
+            self.assertEqual(nodes[1].ask("devices", "list"), "press\n")
+
 
 if __name__ == "__main__":
     unittest.main()
