@@ -8,7 +8,8 @@
 
 static const char warning[] =
     "Warning: in a cluster, these bridges get a new client id, and miss what the other broker has queued.\n"
-    "To prevent that, add this key to each of them first:\n";
+    "That is not so if this node has the restored backup of a cluster: they then get their old id back.\n"
+    "To prevent the loss, add this key to each of them first:\n";
 
 bool cli_bridge_ids_confirm(const struct config *conf, bool is_confirmed)
 {
