@@ -14,6 +14,7 @@
     X(TUNNEL_OPENED, "tunnel_opened", NULL, CLIENTS, "This node passes its packets to its session")      \
     X(REFUSED, "connect_refused", "refused", CLIENTS, NULL)                                              \
     X(FAULT, "fault", "fault", CLIENTS, NULL)                                                            \
+    X(REVOKED, "revoked", NULL, CLIENTS, NULL)                                                           \
     X(DISCONNECTED, "disconnected", NULL, CLIENTS, NULL)                                                 \
     X(SUBSCRIBED, "subscribed", NULL, CLIENTS, NULL)                                                     \
     X(SUBSCRIBE_DENIED, "subscribe_denied", "denied", CLIENTS, NULL)                                     \

@@ -85,11 +85,12 @@ json_t *why_fight(const struct why_case *w)
 
 const char *why_ended(char out[WHY_REASON_N], const struct why_case *w, const json_t *end)
 {
-    const json_t *fault = why_last(w, "fault", w->id);
-    bool is_fault = end && fault && strcmp(why_text(end), conn_end_text(CONN_END_FAULT)) == 0 &&
-                    ms_of(fault, "at") + 1000 >= ms_of(end, "at");
-    snprintf(out, WHY_REASON_N, "%s%s%s", why_text(end), is_fault ? ": " : "",
-             is_fault ? why_text(fault) : "");
+    const char *why = why_text(end);
+    const json_t *cause = strcmp(why, conn_end_text(CONN_END_FAULT)) == 0    ? why_last(w, "fault", w->id)
+                          : strcmp(why, conn_end_text(CONN_END_KICKED)) == 0 ? why_last(w, "revoked", w->id)
+                                                                             : NULL;
+    bool has_cause = cause && ms_of(cause, "at") + 1000 >= ms_of(end, "at");
+    snprintf(out, WHY_REASON_N, "%s%s%s", why, has_cause ? ": " : "", has_cause ? why_text(cause) : "");
     return out;
 }
 

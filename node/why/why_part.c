@@ -152,20 +152,23 @@ static void events_gather(struct admin_env *env, struct gather *g, struct events
         events_keep(e, g->q->events_max);
 }
 
+/* NULL: the peer is no member any more. */
 static const char *peer_name(const struct admin_env *env, const struct mesh_info *info, uint32_t peer)
 {
     const struct node_id *id = &node_peers(env->conf.node)->ids[peer];
     for (uint32_t i = 0; i < info->peers_n; i++)
         if (node_id_eq(&info->peers[i].member.id, id))
             return info->peers[i].member.name;
-    return "?";
+    return NULL;
 }
 
 static json_t *peer_names(const struct admin_env *env, const struct mesh_info *info, uint64_t peers)
 {
     json_t *names = json_array();
-    for (; peers; peers &= peers - 1)
-        json_push(names, json_of_str(peer_name(env, info, (uint32_t)__builtin_ctzll(peers))));
+    for (; peers; peers &= peers - 1) {
+        const char *name = peer_name(env, info, (uint32_t)__builtin_ctzll(peers));
+        json_push(names, json_of_str(name ? name : "?"));
+    }
     return names;
 }
 
@@ -207,7 +210,9 @@ static json_t *event_rows(struct admin_env *env, struct gather *g)
     events_gather(env, g, &e);
     cluster_view_info(env->conf.cluster, &info);
     for (uint32_t i = 0; i < e.n; i++) {
-        json_push(rows, event_row(env, &info, e.v[i]));
+        /* The link to a node that was removed or replaced never comes back, and no client is behind it. */
+        if (!is_of_link(e.v[i]) || peer_name(env, &info, e.v[i]->detail))
+            json_push(rows, event_row(env, &info, e.v[i]));
         free(e.v[i]);
     }
     free(e.v);

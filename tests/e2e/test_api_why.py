@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Why a message did not arrive, over the HTTP API: on one node and on three."""
+import os
+import shutil
 import unittest
 
 import wire
@@ -22,6 +24,13 @@ class WhyCalls(ApiCase):
         answer = node.api.get("/why", **query)
         self.assertEqual(answer.status, 200, answer)
         return answer
+
+    def test_a_setting_that_disconnects_a_client_is_named(self):
+        node = self.api_node()
+        self.connected(node, "pump")
+        node.ask("config", "set", "mqtt.publisher_properties", '{from: "${clientid}"}')
+        until(lambda: events(self.why(node, clientid="pump"), "disconnected"), WAIT, lambda: self.why(node, clientid="pump"))
+        self.assertRegex(node.ask("why", "client", "pump"), "It was kicked: The listener's .*publisher_properties")
 
     def test_a_client_and_a_topic(self):
         node = self.api_node()
@@ -136,6 +145,15 @@ class WhyOfACluster(ApiClusterCase):
         until(lambda: "LINK_DOWN" not in codes(api.get("/why", topic="d/1")), WAIT, lambda: api.get("/why", topic="d/1"))
         self.connected(nodes[0], "p").publish("d/1", b"x", 1)
         self.await_code(api, "SENT", clientid="c", topic="d/1")
+
+    def test_a_replaced_node_leaves_no_finding(self):
+        nodes, api = self.api_cluster()
+        nodes[2].kill()
+        until(lambda: "GIVEN_UP" in codes(api.get("/why", topic="d/1")), 3 * WAIT, lambda: api.get("/why", topic="d/1"))
+        shutil.rmtree(nodes[2].data)
+        os.mkdir(nodes[2].data)
+        nodes.start([2])
+        until(lambda: not {"GIVEN_UP", "LINK_DOWN"} & set(codes(api.get("/why", topic="d/1"))), WAIT, lambda: api.get("/why", topic="d/1"))
 
     def test_nodes_that_are_down_are_named(self):
         nodes, api = self.api_cluster((0, 2))

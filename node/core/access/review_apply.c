@@ -7,6 +7,7 @@
 #include "node/core/access/reserved_id.h"
 #include "node/core/access/vet.h"
 #include "node/core/conn.h"
+#include "node/core/note.h"
 #include "node/core/partition/tunnel/edge.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -89,6 +90,7 @@ static void conn_revoke(struct conn *c, const struct review *r)
     COUNT(c->shard, AUTH_REVOKED);
     c->outcomes |= r->rights.is_user_deleted ? CONN_USER_DELETED : 0;
     conn_drop_will(c);
+    note_conn(c, JOURNAL_REVOKED, bytes_of(NULL, 0), r->code, r->refusal);
     conn_close(c, r->code, r->refusal,
                r->code == RC_ADMINISTRATIVE_ACTION ? CONN_END_KICKED : CONN_END_EXPIRED);
 }
