@@ -44,6 +44,23 @@ async function setUp({ page, connect, pictures }) {
   await page.getByTestId("common-limits").getByText("Messages/s").waitFor();
 }
 
+// An entry for all clients, as the tutorial has, allows the new logins some topics, but not those of their commands.
+async function aclTurnOn(page) {
+  await call(page, "PUT", "authorization/sources/built_in_database/rules/all", { rules: [{ permission: "allow", action: "all", topic: "sensors/${username}/#" }] });
+  await call(page, "PUT", "device_switches/authorization", { enable: true });
+  await page.reload();
+}
+
+async function deviceWithoutTenantIsRefused(page) {
+  await go(page, "devices");
+  await page.getByTestId("device-add").click();
+  await page.locator("#device-name").fill("pump-7");
+  await page.getByTestId("device-save").click();
+  await page.getByText("as in pump-7@acme").waitFor();
+  await page.keyboard.press("Escape");
+  await go(page, "clients/tenants");
+}
+
 // Gives the tenant low limits, and exceeds them. Returns its client.
 async function flood(tools, odd, beta) {
   const { page, connect, pictures } = tools, link = page.getByRole("table").getByRole("link", { name: ODD });
@@ -115,6 +132,7 @@ async function viewerCheck(browser, admin) {
 async function story(browser, tools) {
   const { page } = tools;
   await setUp(tools);
+  await aclTurnOn(page);
   const odd = await tenantAdd(tools, ODD, "tenant-add"), beta = await tenantAdd(tools, "beta");
   await page.getByTestId("back-end-add").click();
   const backEnd = await loginTake(tools, "backend", "back-end");
@@ -122,6 +140,7 @@ async function story(browser, tools) {
   await page.getByTestId("back-end-add").click();
   await page.locator("#back-end-user").fill("billing");
   const billing = await loginTake(tools, "billing");
+  await deviceWithoutTenantIsRefused(page);
   pasted(odd.line);
   same(pasted(`${backEnd.line} -C 1`), `tenants/${ODD}/hello world\n`, "what the back end reads");
   await answers(tools, 0, billing, env.SERVICE_BACK_END_PORT);

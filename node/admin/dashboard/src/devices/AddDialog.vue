@@ -12,7 +12,7 @@ import { usePoll } from "../lib/poll";
 import { useChange } from "../sections/change";
 import { loginAdd, passwordNew, type NewLogin } from "../tenants/logins";
 import LoginShown from "../tenants/LoginShown.vue";
-import { setupLoad } from "../tenants/setup";
+import { deviceListeners, setupLoad } from "../tenants/setup";
 import AclEntries from "../components/AclEntries.vue";
 import Problem from "../components/Problem.vue";
 import FirstConnection from "./FirstConnection.vue";
@@ -49,10 +49,12 @@ function command(): string[] {
 // The entries come before the user, so that the device never has more rights than it should.
 const { isBusy, error, change } = useChange(async () => {
   const { name, password, isSuperuser } = form, wanted = offered.value.filter((one) => form[one]);
-  const [{ forTenants, listeners }, taken] = await Promise.all([setupLoad(), api.deviceUsers({ user_id: name })]);
+  const [setup, taken] = await Promise.all([setupLoad(), api.deviceUsers({ user_id: name })]);
   if (taken.data.length) throw new ApiError(409, "ALREADY_EXISTS", t("section.nameTaken"));
+  const listeners = deviceListeners(setup, name);
+  if (!listeners) throw new ApiError(400, "BAD_REQUEST", t("deviceAdd.needsTenant", { name }));
   if (hasTopic.value && !(await entriesSave())) return "";
-  const added = await loginAdd(name, password, forTenants.length ? forTenants : listeners, command(), isSuperuser);
+  const added = await loginAdd(name, password, listeners, command(), { isSuperuser });
   try {
     for (const one of added ? wanted : []) await switchOn(one);
   } finally {

@@ -14,7 +14,7 @@ const COMMAND = ["mosquitto_pub", "-q", "1", "-r", "-t", "hello", "-m", "world"]
 const props = defineProps<{ setup: Setup; tenant?: string }>();
 const emit = defineEmits<{ close: [] }>();
 const { t } = useI18n();
-const form = reactive({ tenant: props.tenant ?? "", user: props.tenant ? "" : "device" });
+const form = reactive({ tenant: props.tenant ?? "", user: props.tenant ? "" : "device", allowsAll: props.setup.hasAcl });
 const taken = ref<string>();
 const login = shallowRef<NewLogin>();
 const firstField = ref<HTMLElement>();
@@ -27,9 +27,9 @@ async function isInUse(tenant: string): Promise<boolean> {
   return taken.value !== undefined;
 }
 const { isBusy, error, change } = useChange(async () => {
-  const { tenant, user } = form;
+  const { tenant, user, allowsAll } = form;
   if ((!props.tenant && (await isInUse(tenant))) || !(await passwordsRequire(props.setup))) return "";
-  login.value = await loginAdd(`${user}@${tenant}`, passwordNew(), props.setup.byName, COMMAND);
+  login.value = await loginAdd(`${user}@${tenant}`, passwordNew(), props.setup.byName, COMMAND, { allowsAll });
   return "";
 });
 </script>
@@ -47,6 +47,7 @@ const { isBusy, error, change } = useChange(async () => {
         <p v-if="isGood" class="field-note">{{ t("tenant.logsInAs", { name: `${form.user || "…"}@${form.tenant || "…"}` }) }}</p>
       </el-form-item>
       <p v-if="!isGood" class="form-note bad" role="alert">{{ t("tenant.nameRule") }}</p>
+      <el-form-item v-if="setup.hasAcl"><el-checkbox v-model="form.allowsAll" data-test="login-allows-all">{{ t("tenant.allowsAll") }}</el-checkbox></el-form-item>
       <problem v-if="error" :error="error" />
       <div class="form-end">
         <el-button type="primary" native-type="submit" :disabled="!isGood || !form.tenant || !form.user" :loading="isBusy" data-test="login-save">{{ t("act.create") }}</el-button>

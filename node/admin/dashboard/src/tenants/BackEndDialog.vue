@@ -21,7 +21,7 @@ const props = defineProps<{ setup: Setup }>();
 const emit = defineEmits<{ close: [] }>();
 const { t } = useI18n();
 const { listeners, forBackEnds } = props.setup;
-const form = reactive({ user: forBackEnds.length ? "" : "backend", bind: `127.0.0.1:${freePort(1884, listeners.map((l) => l.bind ?? ""))}` });
+const form = reactive({ user: forBackEnds.length ? "" : "backend", allowsAll: props.setup.hasAcl, bind: `127.0.0.1:${freePort(1884, listeners.map((l) => l.bind ?? ""))}` });
 const target = shallowRef<{ id: string; users: string[]; stored?: Section }>();
 const login = shallowRef<NewLogin>();
 
@@ -34,12 +34,12 @@ void act("", async () => {
 });
 
 const { isBusy, error, change } = useChange(async () => {
-  const { id, users, stored } = target.value!, { user, bind } = form, key = listenerKey(id), password = passwordNew();
+  const { id, users, stored } = target.value!, { user, bind, allowsAll } = form, key = listenerKey(id), password = passwordNew();
   await api.deviceUserAdd({ user_id: user, password, is_superuser: false }, { dry_run: true }); // an existing user must not gain all tenants
   if (!(await passwordsRequire(props.setup))) return "";
   const value = { ...(stored?.value ?? { bind, client_attrs: {}, authentication: ["built_in_database"] }), allowed_users: [...new Set([...users, user])] };
   const outcome = await settingChange(key, { verb: "set", value, version: stored?.version ?? NO_VERSION }, { name: sectionName(key) });
-  if (outcome) login.value = await loginAdd(user, password, (await api.listeners()).filter((l) => l.id === id), COMMAND);
+  if (outcome) login.value = await loginAdd(user, password, (await api.listeners()).filter((l) => l.id === id), COMMAND, { allowsAll });
   return outcome;
 });
 </script>
@@ -57,6 +57,7 @@ const { isBusy, error, change } = useChange(async () => {
         <el-input id="back-end-user" v-model="form.user" class="code" spellcheck="false" autocapitalize="none" autocomplete="off" />
         <p v-if="!isGoodName(form.user)" class="field-note bad" role="alert">{{ t("tenant.nameRule") }}</p>
       </el-form-item>
+      <el-form-item v-if="setup.hasAcl"><el-checkbox v-model="form.allowsAll" data-test="login-allows-all">{{ t("tenant.backEndAllowsAll") }}</el-checkbox></el-form-item>
       <problem v-if="error" :error="error" />
       <div class="form-end">
         <el-button type="primary" native-type="submit" :disabled="!form.user || !isGoodName(form.user)" :loading="isBusy" data-test="login-save">{{ t("act.create") }}</el-button>

@@ -3,6 +3,7 @@
 import { shallowRef } from "vue";
 import { api } from "../api/broker";
 import type { ConfigKey, Listener } from "../api/types";
+import { endpointOf } from "../lib/connectLine";
 import { switchOn } from "../lib/deviceChange";
 import { entriesOf } from "../lib/keyValues";
 import { usePoll } from "../lib/poll";
@@ -15,6 +16,7 @@ export interface Setup {
   keys: Map<string, ConfigKey>;
   source?: string; // the template of the attribute tenant; undefined: tenants are off
   hasPasswords: boolean;
+  hasAcl: boolean;
   listeners: Listener[];
   forTenants: Listener[];
   byName: Listener[]; // those of forTenants that take the tenant from the user name
@@ -34,9 +36,18 @@ export async function setupLoad(): Promise<Setup> {
     keys, listeners, forTenants,
     source: forTenants.length ? sourceOf(forTenants[0]) : common?.tenant,
     hasPasswords: switches.every((s) => s.name !== "authentication" || s.in_force),
+    hasAcl: switches.some((s) => s.name === "authorization" && s.in_force),
     byName: forTenants.filter((l) => sourceOf(l) === BY_NAME),
     forBackEnds: enabled.filter((l) => !sourceOf(l) && own(l, "all_tenants")?.value === "true").map((l) => ({ ...l, users: entriesOf(own(l, "allowed_users")?.value ?? "") })),
   };
+}
+
+// The listeners for a device with this user name. undefined: each of them needs a name of the form USER@TENANT.
+export function deviceListeners({ listeners, forTenants, byName, forBackEnds }: Setup, user: string): Listener[] | undefined {
+  if (!forTenants.length) return listeners;
+  if (/.@./.test(user)) return forTenants;
+  const takesName = (l: Listener) => endpointOf([l], "") && !byName.includes(l) && !forBackEnds.some(({ id }) => id === l.id);
+  return [forTenants, listeners].map((some) => some.filter(takesName)).find((some) => some.length);
 }
 
 export function useSetup() {
