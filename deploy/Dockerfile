@@ -51,18 +51,21 @@ LABEL org.opencontainers.image.title="Covey" \
 COPY deploy/packages/install deploy/packages/runtime.txt deploy/packages/sinks.txt /tmp/packages/
 # The program openssl is needed only while ca-certificates is installed, and the symbols files only to build packages.
 # libcurl only decodes Brotli, and Covey uses one flavour of liburcu. Equal licence texts become links to one.
-# c_rehash and the scripts in ssl/misc need the program openssl, and Covey loads no engine of OpenSSL.
+# c_rehash and the scripts in ssl/misc need the program openssl, and Covey loads neither an engine of OpenSSL nor its legacy provider.
 # dpkg must not make the folders of manuals and translations again: it would rewrite the file list of each package that has them.
 # Covey does not log in to Kerberos with a password (spake), and is no SASL server (sasldb).
+# Only an installation needs the questions of ca-certificates, and the files of openssl.md5sums are gone.
 RUN printf 'path-exclude=/usr/share/%s/*\n' man locale >/etc/dpkg/dpkg.cfg.d/covey \
     && /tmp/packages/install runtime sinks \
     && rm -rf /tmp/packages /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/* /var/lib/dpkg/*-old \
               /var/log/apt /var/log/dpkg.log /var/cache/ldconfig/* /etc/dpkg/dpkg.cfg.d/covey \
               /usr/lib/*/krb5/plugins/preauth/spake.so /usr/lib/*/sasl2/libsasldb.so* \
               /usr/bin/openssl /var/lib/dpkg/info/*.symbols /usr/lib/*/libbrotlienc.so* \
-              /usr/lib/ssl/misc /usr/bin/c_rehash /usr/lib/*/engines-3/* \
+              /usr/lib/ssl/misc /usr/bin/c_rehash /usr/lib/*/engines-3/* /usr/lib/*/ossl-modules/legacy.so \
+              /var/lib/dpkg/info/ca-certificates.templates /var/lib/dpkg/info/ca-certificates.config \
               /usr/lib/*/liburcu.so* /usr/lib/*/liburcu-bp.so* /usr/lib/*/liburcu-cds.so* /usr/lib/*/liburcu-mb.so* \
               /usr/lib/*/liburcu-memb.so* /usr/lib/*/liburcu-signal.so* \
+    && : >/var/lib/dpkg/info/openssl.md5sums \
     && find /usr/share/doc -type f ! -name copyright -delete \
     && find /usr/share/doc -type f -exec sha256sum {} + | sort | while read -r sum file; do \
            if [ "$sum" = "$last" ]; then ln -sfr "$first" "$file" || exit 1; else last=$sum first=$file; fi; done \
