@@ -5,7 +5,7 @@
 # in the top folder of the source. Nothing in here needs BuildKit. --build-arg BASE=... takes another Debian 12, such
 # as one from a registry of your own.
 #
-# The dashboard is built from npm's registry. --build-arg DASHBOARD=none leaves it out; DASHBOARD=IMAGE takes
+# The dashboard and its manual are built from npm's registry. --build-arg DASHBOARD=none leaves them out; DASHBOARD=IMAGE takes
 # /dashboard/static_files.c of an image, which node/admin/dashboard/scripts/build has written elsewhere.
 #
 # deploy/image/build runs only the last stage, around a program that is built already.
@@ -26,6 +26,7 @@ COPY deploy/packages /src/deploy/packages
 RUN [ "${DASHBOARD}" != npm ] || /src/deploy/packages/install dashboard
 COPY --from=texts /texts /src
 COPY node/admin/dashboard /src/node/admin/dashboard
+COPY docs /src/docs
 RUN mkdir /dashboard && { [ "${DASHBOARD}" != npm ] || /src/node/admin/dashboard/scripts/build /dashboard; }
 
 FROM ${DASHBOARD} AS dashboard

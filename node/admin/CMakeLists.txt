@@ -126,5 +126,5 @@ covey_library(NAME node_admin SOURCES
   walk.c
   watch.c
   watched.c
-  DEPS node_rules_engine node_rules_connectors node_tables node_io cluster_io node_mesh LIBS dashboard ${EVENT_OPENSSL_LIBRARY} PkgConfig::EVENT PkgConfig::EVENT_HTTP OpenSSL::SSL PkgConfig::JANSSON PkgConfig::SODIUM
+  DEPS node_rules_engine node_rules_connectors node_tables node_io cluster_io node_mesh LIBS dashboard_none ${EVENT_OPENSSL_LIBRARY} PkgConfig::EVENT PkgConfig::EVENT_HTTP OpenSSL::SSL PkgConfig::JANSSON PkgConfig::SODIUM
   Threads::Threads)

@@ -112,7 +112,7 @@ get_property(modules GLOBAL PROPERTY COVEY_MODULES)
 target_link_libraries(node_app PUBLIC ${modules})
 
 add_executable(covey cli/main.c)
-target_link_libraries(covey PRIVATE node_app)
+target_link_libraries(covey PRIVATE dashboard node_app)
 # The program is the process of each plugin, too, which finds the broker's functions there.
 set(plugin_exports -Wl,-u,mosquitto_broker_publish -Wl,-u,mosquitto_client_id_hashv -Wl,-u,mosquitto_control_generic_callback -Wl,-u,mosquitto_sub_matches_acl -Wl,--dynamic-list=${CMAKE_SOURCE_DIR}/node/plugins/mosquitto/exports.txt)
 target_link_options(covey PRIVATE ${plugin_exports})

@@ -15,6 +15,7 @@ import { fleet } from "./fleet.js";
 import { fleetStory } from "./fleet_story.js";
 import { flow } from "./flow.js";
 import { looks } from "./looks.js";
+import { manual } from "./manual.js";
 import { newcomer } from "./newcomer.js";
 import { operate } from "./operate.js";
 import { ruleEditor } from "./rule_editor.js";
@@ -68,6 +69,7 @@ if (isMock) {
   await test("peaks", () => command("node", "--test", "test/peaks.test.js"));
   await test("pauses", () => command("node", "--test", "test/pauses.test.js"));
   await test("alarm_rows", () => command("node", "--test", "test/alarm_rows.test.js"));
+  await test("manual_links", () => command("node", "--test", "test/manual.test.js"));
 }
 const isBuilt = !isMock || env.DASHBOARD_DIST || (await test("build", () => command("node", "scripts/bundle.js"), true));
 
@@ -76,7 +78,7 @@ if (isBuilt) {
   try {
     const context = { browser, serve };
     // The flow checks more with the broker. With the mock server it shows only that the mock is true to it.
-    for (const part of isMock ? [...(isLong ? [flow] : []), edges, examplePage, watchPages, fleet, tabs, logins, rules, ruleEditor, devices, builtIn, settings, looks] : [flow, rules, ruleEditor, devices, newcomer, operate, deviceRights, topic, history, settings, backups, administer, tenants, fleetStory, sso]) {
+    for (const part of isMock ? [...(isLong ? [flow] : []), edges, examplePage, watchPages, fleet, tabs, logins, rules, ruleEditor, devices, builtIn, settings, looks] : [flow, rules, ruleEditor, devices, manual, newcomer, operate, deviceRights, topic, history, settings, backups, administer, tenants, fleetStory, sso]) {
       const mock = isMock ? await serve({ wsPort: Number(env.BROKER_WS_PORT) }) : undefined;
       context.url = mock?.url ?? env.BROKER_URL;
       context.state = mock?.state;

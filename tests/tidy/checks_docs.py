@@ -16,6 +16,7 @@ from tree import Tree
 LINE_MAX, CODE_MAX, ROW_MAX = 120, 160, 300
 PAGE_LINES_MAX, DECISION_LINES_MAX = 200, 80
 
+HELP_LINKS = "node/admin/dashboard/src/manual/help.json"
 KEYS_PAGE = "deploy/covey.yaml"
 COMMANDS, PROGRAM = "node/app/cli/cli_command.c", "node/app/cli/main.c"
 NO_KEY = re.compile(r"\.(c|h|py|js|md|json|sock|log|pid|com|org|local)$")     # files and hosts
@@ -85,6 +86,16 @@ def links_lead_somewhere(tree: Tree) -> Iterator[str]:
                     yield f"{name}:{number}: there is no {target}"
                 elif anchor and to.endswith(".md") and anchor not in anchors(to):
                     yield f"{name}:{number}: {to} has no heading #{anchor}"
+
+
+def help_links_lead_somewhere(tree: Tree) -> Iterator[str]:
+    """The dashboard's help links name pages below docs/, and their headings."""
+    for number, line in enumerate(tree.text(HELP_LINKS).split("\n") if HELP_LINKS in tree.files else [], 1):
+        for page, anchor in re.findall(r'": "([^"#]*)#?([^"]*)"', line):
+            if f"docs/{page}" not in tree.files:
+                yield f"{HELP_LINKS}:{number}: there is no docs/{page}"
+            elif anchor and anchor not in _anchors(tree, f"docs/{page}"):
+                yield f"{HELP_LINKS}:{number}: docs/{page} has no heading #{anchor}"
 
 
 def _keys(tree: Tree) -> set[str]:

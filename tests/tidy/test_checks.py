@@ -30,6 +30,7 @@ CONFIGURATION = {"deploy/covey.yaml": "mqtt:\n  # Clients.\n  #max_packet_size: 
 PROGRAM = {"node/app/cli/cli_command.c": SPDX + 'struct c c[] = {\n    {"ctl", NULL, "", "x"},\n};\n',
            "node/admin/command/command_bans.c": SPDX + 'struct c c[] = {{"ban", "add", "", "x"}};\n'}
 SAID = "node/admin/dashboard/src/i18n/zh-said.json"
+HELP = "node/admin/dashboard/src/manual/help.json"
 LONG_BODY = "int f(void);\nint f(void)\n{\n" + "    a(1);\n" * 70 + "    return 0;\n}\n"
 
 # check -> [(file, its text, what the problem must say)]; or several files at once: ({file: text}, "", ...)
@@ -95,6 +96,8 @@ BAD = {
     "comments_stand_alone": [("proto/base/b.h", SPDX + "\n/* As b_gone() does. */\nint b;\n", "b.h:3: there is no b_gone()"),
                              ("proto/base/b.h", SPDX + "\n/* One. */\n/* Two. */\nint b;\n", "b.h:3: two comments")],
     "links_lead_somewhere": [("docs/a.md", "[x](b.md)\n", "no b.md"), ("docs/a.md", "# B c\n[x](#b-d)\n", "no heading #b-d")],
+    "help_links_lead_somewhere": [(HELP, '{"a": "a.md"}\n', "help.json:1: there is no docs/a.md"),
+                                  ({HELP: '{"a": "a.md#b-d"}\n', "docs/a.md": "# B c\n"}, "", "docs/a.md has no heading #b-d")],
     "pure_cores": [("proto/base/b.c", SPDX + "#include <time.h>\nlong b(void);\nlong b(void)\n{\n    return time(0);\n}\n",
                     "proto/base: b.o calls time()")],
     "headers_compile_alone": [("proto/base/b.h", SPDX + "size_t b(void);\n", "b.h with gcc"),

@@ -1,5 +1,5 @@
-# The dashboard as a C file: installed with npm, built with esbuild, written as a table of compressed files. It needs npm
-# and, the first time, its registry; without npm the program is built without the dashboard.
+# The dashboard and the manual as a C file: installed with npm, built with esbuild, written as a table of compressed files.
+# It needs npm and, the first time, its registry; without npm the program is built without both.
 set(COVEY_DASHBOARD AUTO CACHE STRING "build the dashboard into the program: ON, OFF, AUTO: when npm is there, or the path \
 of a static_files.c that scripts/build has written elsewhere")
 find_program(COVEY_NPM npm)
@@ -20,7 +20,8 @@ else()
   endif()
 endif()
 
-set(DASHBOARD_SOURCE ${CMAKE_CURRENT_LIST_DIR}/../kit/static_none.c)
+set(NO_FILES ${CMAKE_CURRENT_LIST_DIR}/../kit/static_none.c)
+set(DASHBOARD_SOURCE ${NO_FILES})
 if(IS_ABSOLUTE "${COVEY_DASHBOARD}")
   set(DASHBOARD_SOURCE ${COVEY_DASHBOARD})
 endif()
@@ -46,9 +47,14 @@ if(with_dashboard)
   file(CONFIGURE OUTPUT module_texts.txt CONTENT "${module_texts}")
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${module_texts})
   list(APPEND inputs ${module_texts} ${out}/module_texts.txt)
-  add_custom_command(OUTPUT ${out}/static_files.c
+  # The dependency file lists the pages of the manual.
+  add_custom_command(OUTPUT ${out}/static_files.c DEPFILE ${out}/static_files.c.d
     COMMAND ${here}/scripts/build ${out} ${COVEY_NPM} ${COVEY_NODE}
     DEPENDS ${inputs} WORKING_DIRECTORY ${here} COMMENT "Building the dashboard" VERBATIM)
 endif()
-add_library(dashboard STATIC ${DASHBOARD_SOURCE})
+# Only covey links the files, so that a changed page does not link all unit tests again. The other programs get the empty
+# table, which the linker takes from its archive only if no object has defined one.
+add_library(dashboard OBJECT ${DASHBOARD_SOURCE})
+add_library(dashboard_none STATIC ${NO_FILES})
 target_include_directories(dashboard PRIVATE ${CMAKE_SOURCE_DIR})
+target_include_directories(dashboard_none PRIVATE ${CMAKE_SOURCE_DIR})

@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { licenses } from "./licenses.js";
+import { manualFiles } from "./manual.js";
 import { modulesPlugin } from "./modules.js";
 import { compileComponent } from "./vue.js";
 
@@ -88,6 +89,7 @@ export function siteFiles({ outputFiles, metafile }) {
     ["licenses.txt", licenses(ROOT, Object.keys(metafile.inputs))],
     ...readdirSync(join(ROOT, "public")).map((name) => [name, readFileSync(join(ROOT, "public", name))]),
     ...outputFiles.map(({ path, contents }) => [relative(ROOT, path), contents]),
+    ...manualFiles(),
   ]);
 }
 

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // node scripts/embed.js DIST OUT.c: the built files, compressed, as the table of node/admin/kit/static_file.h.
+// OUT.c.d tells the build system which files of docs/ the table depends on.
 import { createHash } from "node:crypto";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { extname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { CONTENT_TYPES } from "./content_types.js";
+import { manualInputs } from "./manual.js";
 
 // A compiler reads a string literal many times faster than a list of numbers.
 const ESCAPES = Array.from({ length: 256 }, (_, byte) => `\\${byte.toString(8)}`);
@@ -30,3 +32,5 @@ const rows = files("").sort().map((path, i) => {
   return `    {"${path}", "${CONTENT_TYPES[extname(path)]}", "\\"${etag}\\"", file_${i}, ${gz.length}, ${path.startsWith("/assets/")}},\n`;
 });
 writeFileSync(out, `/* Written by scripts/embed.js. */\n#include "node/admin/kit/static_file.h"\n\n${data.join("")}\nconst struct static_file static_files[] = {\n${rows.join("")}    {0},\n};\n`);
+const makeEscaped = (path) => path.replace(/[ #]/g, "\\$&").replaceAll("$", "$$$$");
+writeFileSync(`${out}.d`, `${makeEscaped(out)}: ${manualInputs().map(makeEscaped).join(" ")}\n`);

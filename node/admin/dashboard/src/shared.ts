@@ -26,6 +26,7 @@ import "./lib/theme";
 import "./components/CopyButton.vue";
 import "./components/DataTable.vue";
 import "./components/Facts.vue";
+import "./components/HelpLink.vue";
 import "./components/Icon.vue";
 import "./components/ListTools.vue";
 import "./components/LookSwitch.vue";

@@ -12,6 +12,7 @@ import { plain } from "../lib/names";
 import { usePoll } from "../lib/poll";
 import { session, sessionEnd } from "../lib/session";
 import { loggedOutSet } from "../lib/sso";
+import HelpLink from "./HelpLink.vue";
 import Icon from "./Icon.vue";
 import LookSwitch from "./LookSwitch.vue";
 import MarkSign from "./Mark.vue";
@@ -101,6 +102,7 @@ function onCommand(command: string) {
         </button>
         <div id="page-head" class="page-head"></div>
         <div id="page-main" class="page-main"></div>
+        <help-link />
         <look-switch />
         <el-dropdown trigger="click" @command="onCommand">
           <button type="button" class="plain" data-test="user" :aria-label="t('shell.account', { name: who })">

@@ -1,22 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 import { ref, watchEffect } from "vue";
+import { systemDark, themeApply, themeLoad, themeStore, type Theme } from "./themeChoice";
 
-export type Theme = "system" | "light" | "dark";
-const KEPT = "covey.theme";
-const system = matchMedia("(prefers-color-scheme: dark)");
-const stored = localStorage.getItem(KEPT);
-
-export const theme = ref<Theme>(stored === "light" || stored === "dark" ? stored : "system");
+export const theme = ref(themeLoad());
 export const isDark = ref(false);
 
 function apply() {
-  isDark.value = theme.value === "dark" || (theme.value === "system" && system.matches);
-  document.documentElement.classList.toggle("dark", isDark.value);
+  isDark.value = themeApply(theme.value);
 }
 watchEffect(apply, { flush: "sync" });
-system.addEventListener("change", apply);
+systemDark.addEventListener("change", apply);
 
 export function themeSet(next: Theme) {
   theme.value = next;
-  localStorage.setItem(KEPT, next);
+  themeStore(next);
 }

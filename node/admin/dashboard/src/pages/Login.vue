@@ -11,6 +11,7 @@ import { said } from "../i18n/said";
 import { fetchAhead } from "../lib/ahead";
 import { session, sessionEnd, sessionSet } from "../lib/session";
 import { SsoError, hasOidcCallback, loggedOutSet, oidcFinish, oidcStart, proxyIsDue } from "../lib/sso";
+import HelpLink from "../components/HelpLink.vue";
 import LookSwitch from "../components/LookSwitch.vue";
 import MarkSign from "../components/Mark.vue";
 import PasswordFields from "../components/PasswordFields.vue";
@@ -139,7 +140,7 @@ async function ssoBegin(): Promise<void> {
 
 <template>
   <div class="login">
-    <header><look-switch /></header>
+    <header><help-link /><look-switch /></header>
     <main class="card">
       <div class="brand"><mark-sign /><span>Covey</span></div>
       <h1>{{ title }}</h1>
