@@ -15,16 +15,18 @@ PORTS = {"tcp": 1883, "ssl": 8883, "ws": 8083}
 PREFIX = REQUESTED      # each message below it goes to the subscribers, the work queue, the rule and the bridge
 BUILT_IN_USER = "guest"     # the user "device" and its ACL are in PostgreSQL
 PASSWORD = "a password for the soak test"
+# Both users' ACLs end with a denial, so authorization.no_match does not affect them. A dry run names at most 50 clients in a row, and
+# the operator's check of it needs the names of all its own.
 ACL = "allow user guest all guests/#\ndeny user guest all\n"
 TABLES = f"""\
 CREATE TABLE mqtt_user (username TEXT PRIMARY KEY, password_hash TEXT, salt TEXT);
 CREATE TABLE mqtt_acl (username TEXT, permission TEXT, action TEXT, topic TEXT);
 INSERT INTO mqtt_user VALUES ('device', '{salted(PASSWORD)}', 'salt');
-INSERT INTO mqtt_acl VALUES ('device', 'allow', 'all', '{PREFIX}#');
+INSERT INTO mqtt_acl VALUES ('device', 'allow', 'all', '{PREFIX}#'), ('device', 'deny', 'all', '#');
 """
 BRIDGE = {"server": f"{PROXY}:{REMOTE_PORT}", "out": [f"{PREFIX}#"]}
 USER_SOURCE = {**SOURCE, "user_query": "SELECT password_hash, salt FROM mqtt_user WHERE username = ${username}",
-               "acl_query": "SELECT permission, action, topic FROM mqtt_acl WHERE username = ${username}"}
+               "acl_query": "SELECT permission, action, topic FROM mqtt_acl WHERE username = ${username} ORDER BY permission"}
 
 
 def ca_file(folder: str) -> str:
