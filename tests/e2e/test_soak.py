@@ -11,6 +11,7 @@ from harness import ROOT, program, series_size
 
 sys.path.append(os.path.join(ROOT, "tests", "soak"))
 
+import heap_profile  # noqa: E402
 from growth import growth  # noqa: E402
 from ledger import Flow, Ledger  # noqa: E402
 
@@ -57,6 +58,25 @@ class Growth(unittest.TestCase):
         self.assertFalse(self.grows(lambda at: min(at, 1500) / 10))
         self.assertFalse(self.grows(lambda at: 30 + at * (at % 180 < 30)))
         self.assertFalse(self.grows(lambda at: 30 if at < 4500 else 60))
+
+
+class HeapProfile(unittest.TestCase):
+    MAPS = "\nMAPPED_LIBRARIES:\n1000-2000 r--p 0 fe:00 7 /my (own)/covey\n2000-3000 r-xp 1000 fe:00 7 /my (own)/covey\n8000-9000 r-xp 0 fe:00 8 /libc.so\n"
+
+    def profile(self, seconds: int, blocks: dict[int, tuple[int, int]]) -> heap_profile.Profile:
+        """blocks: the number and the bytes of the samples, by the address of their caller."""
+        stacks = "".join(f"@ 0x8010 {address:#x} 0x8020\n  t*: {n}: {size} [0: 0]\n  t3: {n}: {size} [0: 0]\n" for address, (n, size) in blocks.items())
+        return heap_profile.parse("heap_v2/4096\n  t*: 9: 9 [0: 0]\n" + stacks + self.MAPS, "/my (own)/covey", seconds)
+
+    def test_a_sample_of_a_small_block_stands_for_many(self) -> None:
+        sizes = self.profile(0, {0x2001: (10, 320), 0x2002: (1, 2**20), 0x2003: (0, 0)}).sizes
+        self.assertEqual({stack: round(size / 4096) for stack, size in sizes.items()}, {(0x1001,): 10, (0x1002,): 256})
+
+    def test_a_leak_is_named_and_peaks_and_warm_up_are_not(self) -> None:
+        profiles = [self.profile(at, {0x2001: (1, at << 20), 0x2002: (1, (1 + 500 * (at > 97)) << 20), 0x2003: (1, min(at, 20) << 20)}) for at in range(1, 101)]
+        names = {0x1001: "leak", 0x1002: "peak", 0x1003: "warm-up"}
+        self.assertEqual(heap_profile.grown(profiles, names), [(38 << 20, 88 << 20, ("leak",))])
+        self.assertEqual(heap_profile.grown([], names), [])
 
 
 class Whole(unittest.TestCase):

@@ -27,13 +27,18 @@ INSERT INTO mqtt_acl VALUES ('device', 'allow', 'all', '{PREFIX}#'), ('device', 
 BRIDGE = {"server": f"{PROXY}:{REMOTE_PORT}", "out": [f"{PREFIX}#"]}
 USER_SOURCE = {**SOURCE, "user_query": "SELECT password_hash, salt FROM mqtt_user WHERE username = ${username}",
                "acl_query": "SELECT permission, action, topic FROM mqtt_acl WHERE username = ${username} ORDER BY permission"}
+# With the defaults, these fill for hours or days, and a node's memory rises meanwhile.
+SHORT_LIFETIMES = {
+    "journal.size": "16KB", "authorization.cache.max_size": 256, "authorization.http.cache_max_size": 256,
+    "authentication.remembered_passwords": 256, "authentication.deleted_user_grace_period": "3m", "fleet_alarm.forget_after": "1m",
+    "mqtt.orphaned_queue_expiry": "3m", "presence.offline_expiry": "1m", "dashboard.token_expired_time": "3m", "storage.scrub_interval": "3m"}
 
 
 def ca_file(folder: str) -> str:
     return os.path.join(folder, "certs", "ca.pem")
 
 
-def install(folder: str, program: str) -> Installation:
+def install(folder: str, program: str, has_short_lifetimes: bool) -> Installation:
     listeners = {kind: {"bind": f"0.0.0.0:{port}", "proxy_protocol": True, "proxy_protocol_trusted": [PROXY]} for kind, port in PORTS.items()}
     return Installation(folder, program, acl=ACL, settings={
         **{f"listeners.{kind}.default.{key}": value for kind, keys in listeners.items() for key, value in keys.items()},
@@ -41,6 +46,7 @@ def install(folder: str, program: str) -> Installation:
         "mqtt.upgrade_qos": False,      # Paho passes a message with QoS 2 on later than one with QoS 1, so a change would disorder them
         "user_sources.fleet": USER_SOURCE,
         "backup.interval": "5m", "backup.keep": 2,
+        **(SHORT_LIFETIMES if has_short_lifetimes else {}),
         **server.settings("")})
 
 

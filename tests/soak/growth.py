@@ -3,6 +3,7 @@
 import csv
 import statistics
 from dataclasses import dataclass, field
+from typing import TypeVar
 
 JUDGED_SECONDS_MIN = 1200       # a shorter run is mostly warm-up
 STEP_SHARE_MIN = 0.02
@@ -10,6 +11,7 @@ COLOURS = ("#0b7a75", "#c8553d", "#5b6abf")
 WIDTH, HEIGHT, MARGIN = 900, 130, 60
 
 Points = list[tuple[float, float]]      # seconds since the start, value
+T = TypeVar("T")
 
 
 @dataclass
@@ -22,14 +24,19 @@ class Chart:
         self.series.setdefault(name, []).append((seconds, value))
 
 
+def quarters(points: list[tuple[float, T]]) -> list[list[T]]:
+    """The values of the last three quarters of the run. The first quarter is warm-up."""
+    end = points[-1][0] if points else 0
+    return [[value for at, value in points if end * i / 4 < at <= end * (i + 1) / 4] for i in (1, 2, 3)]
+
+
 def growth(points: Points, noise: float) -> list[float] | None:
-    """The medians of the last three quarters of the run, if each is clearly above the one before. The first quarter is warm-up.
+    """The medians of the last three quarters of the run, if each is clearly above the one before.
     Medians ignore the peaks of faults, and a single step, such as a buffer that has doubled, is no growth."""
-    end = points[-1][0]
-    quarters = [[value for at, value in points if end * i / 4 < at <= end * (i + 1) / 4] for i in (1, 2, 3)]
-    if not all(quarters):
+    parts = quarters(points)
+    if not all(parts):
         return None
-    medians = [statistics.median_low(quarter) for quarter in quarters]
+    medians = [statistics.median_low(part) for part in parts]
     return medians if all(b - a > max(noise, a * STEP_SHARE_MIN) for a, b in zip(medians, medians[1:])) else None
 
 

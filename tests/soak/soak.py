@@ -21,6 +21,7 @@ import steps  # noqa: F401
 from driver import Failure, Operator
 from faults import Faults, Step
 from fleet import TRAFFIC
+from heap_profile import Profiler
 from ledger import Ledger
 from world import Node, run as run_command
 
@@ -43,6 +44,8 @@ class Options:
     rate: float
     fault_interval: float
     seed: int
+    has_heap_profile: bool
+    has_short_lifetimes: bool
 
 
 def faults_of(seed: int) -> Iterator[Step]:
@@ -65,8 +68,11 @@ async def until(problems: Callable[[], Awaitable[list[str]]], seconds: float) ->
 class Soak:
     def __init__(self, options: Options) -> None:
         self.options, self.ledger, self.started_at = options, Ledger(), time.monotonic()
-        self.site = deployment.install(options.folder, options.program)
+        self.site = deployment.install(options.folder, options.program, options.has_short_lifetimes)
         self.world = self.site.world
+        self.profiler = Profiler(options.folder, options.program, options.seconds) if options.has_heap_profile else None
+        if self.profiler:
+            self.world.node(1).env.update(self.profiler.env)
         self.proxy = deployment.start_proxy(options.folder, self.world.nodes)
         self.operator = Operator(self.site, self.world.nodes[1:])
         self.publishers, self.subscribers = load.fleet(self.ledger, options.rate, deployment.ca_file(options.folder))
@@ -126,7 +132,10 @@ class Soak:
                 self.charts["memory"].add(node.name, self.now(), int(kilobytes) / 1024)
             self.charts["descriptors"].add(node.name, self.now(), len(os.listdir(f"/proc/{node.process.pid}/fd")))
         # A leak that fills memory which the allocator has kept free does not show in the resident memory.
-        if heap := re.match(r"allocator +: (\w+)\nheap\.allocated +: (\d+)", await node.ctl("vm", "heap") or ""):
+        if self.profiler and node.number == 1:      # `ctl vm heap` does not see jemalloc's blocks
+            if allocated := await asyncio.to_thread(self.profiler.collect, node.process.pid, self.now()):
+                self.charts["heap"].add(node.name, self.now(), allocated / 2**20)
+        elif heap := re.match(r"allocator +: (\w+)\nheap\.allocated +: (\d+)", await node.ctl("vm", "heap") or ""):
             self.allocator = heap[1]
             self.charts["heap"].add(node.name, self.now(), int(heap[2]) / 2**20)
         if sizes := re.findall(r"(?m)^(?:replicated\.)?bytes\.used +: (\d+)$", await node.ctl("storage") or ""):
@@ -214,6 +223,8 @@ class Soak:
         failures = self.ledger.violations + [f"the run had no {name}" for name in EXPECTED if not self.ledger.counts[name]]
         if self.allocator == "unknown":
             failures.append("no node has reported its heap")
+        if self.profiler and not self.profiler.write_report():
+            failures.append("the first node has written too few heap profiles")
         if seconds >= growth.JUDGED_SECONDS_MIN:
             # Nine tenths of a sanitizer's resident memory are its quarantine of freed blocks and its shadow memory.
             failures += growth.findings([c for c in charts if self.allocator != "sanitizer" or c is not self.charts["memory"]])
