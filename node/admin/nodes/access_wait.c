@@ -27,7 +27,7 @@ extern const struct admin_module access_wait_module;
 enum {
     ACCESS_ROUND_MS = 100,
     ACCESS_SLOW_ROUND_MS = 1000,
-    ACCESS_PATIENCE_MS = 3000, /* cluster settings and copies come within this time, so it raises no alarm */
+    ACCESS_PATIENCE_MS = 3000, /* cluster settings come within this time, so it raises no alarm */
     ACCESS_COPY_AGAIN_MS = 10000,
 };
 
@@ -101,6 +101,8 @@ static void on_access_offer(void *arg, enum err e, struct bytes answer)
     if (json_object_size(json_object_get(o, "offer")) && !w->api->is_stopping)
         access_copy_take(w->api->env, w->asked, json_object_get(o, "offer"), w->lacks);
     json_decref(o);
+    if (w->alarm_ms == UINT64_MAX)
+        w->alarm_ms = mono_ms() + ACCESS_PATIENCE_MS;
     access_round_plan(w);
 }
 
@@ -112,6 +114,8 @@ static bool access_offer_ask(struct access_wait *w)
     json_object_foreach (w->lacks, key, member) {
         if (mono_ms() < w->copy_ms || !access_copy_wants(w->api->env, key))
             continue;
+        if (!w->copy_ms) /* the patience begins anew after the first copy, however slow the member is */
+            w->alarm_ms = UINT64_MAX;
         w->copy_ms = mono_ms() + ACCESS_COPY_AGAIN_MS;
         w->asked = json_string_value(member);
         peers_ask(w->api->peers, w->asked, bytes_str("{\"access_copy\":true}"), PEERS_REPEATABLE,
