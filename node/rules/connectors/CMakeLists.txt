@@ -4,12 +4,10 @@ covey_library(NAME node_rules_connectors SOURCES
   batch.c
   condvar.c
   health_checker.c
-  influx_refusal.c
   keys.c
   mqtt/mqtt_client.c
   mqtt/mqtt_filters.c
   mqtt/mqtt_packets.c
-  mysql_batch.c
   outcomes.c
   poison.c
   ready_set.c
@@ -39,10 +37,10 @@ function(connector_type name)
   set_property(GLOBAL APPEND PROPERTY COVEY_CONNECTOR_TYPES TYPE_${feature})
 endfunction()
 connector_type(http http.c http_action.c)
-connector_type(influxdb influxdb.c influx_line.c)
+connector_type(influxdb influxdb.c influx_line.c influx_refusal.c)
 connector_type(kafka kafka.c)
 connector_type(mqtt mqtt/mqtt.c mqtt/mqtt_source.c)
-connector_type(mysql mysql.c)
+connector_type(mysql mysql.c mysql_batch.c)
 connector_type(pgsql pgsql.c)
 connector_type(redis redis.c)
 
