@@ -19,6 +19,7 @@ try {
   const page = await openAsAdmin(browser, "http://127.0.0.1:18083/");
   await page.getByText("covey@10.0.0.3").first().waitFor();
   await page.getByText(/^[0-3] \/ 16$/).first().waitFor({ state: "hidden", timeout: 90000 }); // each node leads its share
+  await page.getByTestId("active-alarms").waitFor({ state: "hidden", timeout: 90000 }); // an alarm may outlast the joins
   await take(page, "overview", "covey@10.0.0.3", ".nodes-card");
   await go(page, "listeners");
   await take(page, "listeners", "0.0.0.0:8883", ".table-frame");
