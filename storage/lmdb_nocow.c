@@ -3,9 +3,12 @@
  * with the attribute NOCOW is overwritten in place. Only an empty file can get that attribute. */
 #include "storage/lmdb_store.h"
 
+#include "proto/base/mem.h"
 #include "storage/lmdb_checkpoint.h"
 
 #include <fcntl.h>
+#include <linux/btrfs.h>
+#include <linux/btrfs_tree.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <stdio.h>
@@ -18,11 +21,28 @@
 
 enum { NOCOW_SPARE_BYTES = 64 << 20 }; /* that the disk must have besides the copy */
 
+/* With RAID or DUP, btrfs repairs a bad block from another copy, but only by a checksum. NOCOW has none. */
+static bool btrfs_has_spare_copies(int fd)
+{
+    enum { SPACES_MAX = 64 }; /* one for each pair of a kind of block and a profile */
+    struct btrfs_ioctl_space_args *args = mem_zalloc(sizeof *args + SPACES_MAX * sizeof args->spaces[0]);
+    args->space_slots = SPACES_MAX;
+    bool has_copies = ioctl(fd, BTRFS_IOC_SPACE_INFO, args) != 0;
+    for (uint64_t i = 0; i < args->total_spaces; i++) {
+        const uint64_t flags = args->spaces[i].flags;
+        has_copies |= flags & BTRFS_BLOCK_GROUP_DATA &&
+                      flags & BTRFS_BLOCK_GROUP_PROFILE_MASK & ~BTRFS_BLOCK_GROUP_RAID0;
+    }
+    free(args);
+    return has_copies;
+}
+
 /* NOCOW excludes the attributes about compression, by which an operator keeps copy-on-write. */
 static bool nocow_is_wanted(int fd, struct statfs *fs, int *flags)
 {
     return fstatfs(fd, fs) == 0 && (uint32_t)fs->f_type == BTRFS_SUPER_MAGIC &&
-           ioctl(fd, FS_IOC_GETFLAGS, flags) == 0 && !(*flags & (FS_NOCOW_FL | FS_COMPR_FL | FS_NOCOMP_FL));
+           ioctl(fd, FS_IOC_GETFLAGS, flags) == 0 && !(*flags & (FS_NOCOW_FL | FS_COMPR_FL | FS_NOCOMP_FL)) &&
+           !btrfs_has_spare_copies(fd);
 }
 
 int lmdb_nocow_create(const char *path)

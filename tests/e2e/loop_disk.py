@@ -15,7 +15,7 @@ import shutil
 import subprocess
 import threading
 import unittest
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from harness import scratch
 
@@ -35,13 +35,13 @@ def _until_full() -> Iterator[None]:
 class LoopDisk:
     """The image is a sparse file. XFS needs at least 300 MB."""
 
-    def __init__(self, case: unittest.TestCase, kind: str = "ext4", megabytes: int = 320) -> None:
+    def __init__(self, case: unittest.TestCase, kind: str = "ext4", megabytes: int = 320, options: Sequence[str] = ()) -> None:
         self.kind, self.image, self.folder = kind, f"{scratch()}/image", str(scratch("covey-loop-"))
         self._ballast, self._numbers = f"{self.folder}/ballast", itertools.count()
         with open(self.image, "wb") as file:
             file.truncate(megabytes << 20)
         case.addCleanup(os.unlink, self.image)
-        subprocess.run([f"mkfs.{kind}", "-q", *MKFS_OPTIONS[kind], self.image], check=True, capture_output=True)
+        subprocess.run([f"mkfs.{kind}", "-q", *MKFS_OPTIONS[kind], *options, self.image], check=True, capture_output=True)
         try:
             self._mount()
         except subprocess.CalledProcessError as error:

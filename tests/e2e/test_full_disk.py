@@ -130,6 +130,16 @@ class Quick(FullCase):
     def test_a_node_on_btrfs(self) -> None:
         self.single("btrfs")
 
+    def test_a_store_keeps_its_checksums_where_btrfs_can_repair_it(self) -> None:
+        self.needs_covey()
+        for profile, is_nocow in (("single", True), ("dup", False)):
+            disk = LoopDisk(self, "btrfs", 1024, ("--data", profile))
+            node = self.node(data=f"{disk.folder}/data")
+            self.assertEqual(node.stop(), 0)
+            self.assertEqual(node.start().stop(), 0)
+            attributes = subprocess.run(["lsattr", f"{node.data}/store"], check=True, capture_output=True, text=True).stdout.split()[0]
+            self.assertEqual("C" in attributes, is_nocow, profile)
+
     def test_a_start_without_inodes_makes_its_files_later(self) -> None:
         self.needs_covey()
         folder = self.mounted("32m,nr_inodes=64")
