@@ -8,6 +8,7 @@ import { backups } from "./backups.js";
 import { builtIn } from "./built_in.js";
 import { deviceRights } from "./device_rights.js";
 import { devices } from "./devices.js";
+import { dialogs } from "./dialogs.js";
 import { edges } from "./edges.js";
 import { examplePage } from "./example_page.js";
 import { logins } from "./logins.js";
@@ -78,7 +79,7 @@ if (isBuilt) {
   try {
     const context = { browser, serve };
     // The flow checks more with the broker. With the mock server it shows only that the mock is true to it.
-    for (const part of isMock ? [...(isLong ? [flow] : []), edges, examplePage, watchPages, fleet, tabs, logins, rules, ruleEditor, devices, builtIn, settings, looks] : [flow, rules, ruleEditor, devices, manual, newcomer, operate, deviceRights, topic, history, settings, backups, administer, tenants, fleetStory, sso]) {
+    for (const part of isMock ? [...(isLong ? [flow] : []), edges, examplePage, watchPages, fleet, tabs, logins, dialogs, rules, ruleEditor, devices, builtIn, settings, looks] : [flow, rules, ruleEditor, devices, manual, newcomer, operate, deviceRights, topic, history, settings, backups, administer, tenants, fleetStory, sso]) {
       const mock = isMock ? await serve({ wsPort: Number(env.BROKER_WS_PORT) }) : undefined;
       context.url = mock?.url ?? env.BROKER_URL;
       context.state = mock?.state;

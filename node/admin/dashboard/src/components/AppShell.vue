@@ -67,6 +67,8 @@ async function leave() {
 function onFocus({ target, relatedTarget }: FocusEvent): void {
   if (target instanceof HTMLElement && target.matches(".el-dialog") && !target.contains(relatedTarget as Node | null)) target.querySelector<HTMLElement>("[autofocus]:enabled")?.focus();
 }
+document.addEventListener("focusin", onFocus); // some dialogs are children of the body
+onBeforeUnmount(() => document.removeEventListener("focusin", onFocus));
 
 function onCommand(command: string) {
   if (command === "password") isPasswordOpen.value = true;
@@ -76,7 +78,7 @@ function onCommand(command: string) {
 
 <template>
   <a class="skip" href="#main" @click.prevent="main?.focus()">{{ t("shell.skip") }}</a>
-  <div class="shell" @keydown.esc="isOpen = false" @focusin="onFocus">
+  <div class="shell" @keydown.esc="isOpen = false">
     <nav class="side" :class="{ 'is-open': isOpen }" :aria-label="t('shell.navigation')">
       <router-link to="/" class="brand"><mark-sign /><span>Covey</span></router-link>
       <div v-for="(entries, group) in groups" :key="group" class="group">

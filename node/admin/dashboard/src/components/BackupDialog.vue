@@ -35,7 +35,7 @@ const begin = () => whyNot.value || submit(async () => {
     <p class="form-note">{{ t("backup.passphraseAbout") }}</p>
     <el-form label-position="top" @submit.prevent="begin">
       <el-form-item :label="t('backup.passphrase')" for="backup-passphrase" :class="{ 'is-error': refusal.path === 'passphrase' }">
-        <el-input id="backup-passphrase" v-model="passphrase" type="password" show-password autocomplete="new-password" @input="error = null" />
+        <el-input id="backup-passphrase" v-model="passphrase" type="password" show-password autocomplete="new-password" @input="error = null" autofocus />
         <p v-if="refusal.path === 'passphrase'" class="field-note bad" role="alert">{{ said(refusal.cause) }}</p>
         <p v-if="!passphrase" class="field-note">{{ t(hasFile ? "backup.emptyUsesFile" : "backup.emptyLacks") }}</p>
       </el-form-item>

@@ -26,7 +26,7 @@ const { isBusy, error, change } = useChange(async (topic: string) => {
     <p class="form-note">{{ t("history.eraseAbout") }}</p>
     <el-form label-position="top" @submit.prevent="change(filter)">
       <el-form-item :label="t('subscription.filter')" for="erase-filter">
-        <el-input id="erase-filter" v-model="filter" class="code" spellcheck="false" autocapitalize="none" autocomplete="off" />
+        <el-input id="erase-filter" v-model="filter" class="code" spellcheck="false" autocapitalize="none" autocomplete="off" autofocus />
         <p v-if="unmatched === filter" class="field-note warn" role="status">{{ t("history.eraseNone") }}</p>
       </el-form-item>
       <problem v-if="error" :error="error" />

@@ -51,7 +51,7 @@ const send = () => submit(async () => {
     <p class="form-note">{{ t(known ? "history.changeAbout" : "history.newAbout") }}</p>
     <el-form label-position="top" @submit.prevent="send" @input="error = null">
       <el-form-item :label="t('subscription.filter')" for="history-topic">
-        <el-input id="history-topic" v-model="form.topic" class="code" placeholder="plant/#" :disabled="Boolean(known)" spellcheck="false" autocapitalize="none" />
+        <el-input id="history-topic" v-model="form.topic" class="code" placeholder="plant/#" :disabled="Boolean(known)" spellcheck="false" autocapitalize="none" autofocus />
         <div v-if="filters.length > 1" class="keys">
           <button v-for="f in filters" :key="f" type="button" class="key" :aria-pressed="f === form.topic" @click="form.topic = f">{{ name(f) }}</button>
         </div>

@@ -131,7 +131,7 @@ async function remove({ user_id: name, version }: DeviceUser) {
         <el-input id="device-name" v-model="form.user_id" disabled />
       </el-form-item>
       <el-form-item :label="t('device.newPassword')" for="device-password">
-        <el-input id="device-password" v-model="form.password" type="password" show-password autocomplete="new-password" />
+        <el-input id="device-password" v-model="form.password" type="password" show-password autocomplete="new-password" autofocus />
       </el-form-item>
       <template v-if="!form.is_superuser">
         <el-form-item v-if="stored?.acl" :label="t('device.inForce')"><user-acl :acl="stored.acl" :entries-max="Infinity" /></el-form-item>

@@ -63,7 +63,7 @@ async function remove(user: User) {
   <el-dialog v-if="edited" model-value :title="t(edited === 'new' ? 'user.add' : 'user.change')" width="min(440px, 92vw)" @close="edited = null">
     <el-form label-position="top" @submit.prevent="save">
       <el-form-item :label="t('user.name')" for="user-name">
-        <el-input id="user-name" v-model="form.username" :disabled="edited === 'old'" autocomplete="off" autocapitalize="none" spellcheck="false" />
+        <el-input id="user-name" v-model="form.username" :disabled="edited === 'old'" autocomplete="off" autocapitalize="none" spellcheck="false" autofocus />
       </el-form-item>
       <el-form-item :label="t('user.role')">
         <el-select v-model="form.role" :aria-label="t('user.role')">

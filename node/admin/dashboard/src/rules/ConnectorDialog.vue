@@ -45,7 +45,7 @@ async function save() {
   <el-dialog model-value append-to-body :title="form.isNew ? t('connector.add') : form.name" width="min(520px, 92vw)" @close="emit('close')">
     <el-form label-position="top" @submit.prevent="save">
       <el-form-item :label="t('connector.name')" for="connector-name">
-        <el-input id="connector-name" v-model="form.name" class="code" placeholder="my_server" spellcheck="false" autocapitalize="none" :disabled="!form.isNew" />
+        <el-input id="connector-name" v-model="form.name" class="code" placeholder="my_server" spellcheck="false" autocapitalize="none" :disabled="!form.isNew" autofocus />
       </el-form-item>
       <p v-if="form.name && !isName" class="form-note bad" role="alert">{{ t("rule.idRule") }}</p>
       <el-form-item :label="t('connector.type')" for="connector-type">

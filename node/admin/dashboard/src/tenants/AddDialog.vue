@@ -17,7 +17,6 @@ const { t } = useI18n();
 const form = reactive({ tenant: props.tenant ?? "", user: props.tenant ? "" : "device", allowsAll: props.setup.hasAcl });
 const taken = ref<string>();
 const login = shallowRef<NewLogin>();
-const firstField = ref<HTMLElement>();
 const isGood = computed(() => isGoodName(form.tenant) && isGoodName(form.user));
 
 // A new customer must not get the data, or the ban, of another one with the same name.
@@ -35,11 +34,11 @@ const { isBusy, error, change } = useChange(async () => {
 </script>
 
 <template>
-  <el-dialog model-value :title="t(tenant ? 'tenant.addLogin' : 'tenant.add')" width="min(560px, 94vw)" :close-on-click-modal="false" @opened="firstField?.focus()" @close="emit('close')">
+  <el-dialog model-value :title="t(tenant ? 'tenant.addLogin' : 'tenant.add')" width="min(560px, 94vw)" :close-on-click-modal="false" @close="emit('close')">
     <login-shown v-if="login" :login="login" @close="emit('close')" />
     <el-form v-else label-position="top" @submit.prevent="change()">
       <el-form-item v-if="!tenant" :label="t('client.tenant')" for="tenant-name">
-        <el-input id="tenant-name" ref="firstField" v-model="form.tenant" class="code" placeholder="acme" spellcheck="false" autocapitalize="none" autocomplete="off" />
+        <el-input id="tenant-name" v-model="form.tenant" class="code" placeholder="acme" spellcheck="false" autocapitalize="none" autocomplete="off" autofocus />
         <p v-if="taken === form.tenant" class="field-note bad" role="alert">{{ t("section.nameTaken") }} <router-link :to="tenantPath(taken)">{{ t("tenant.open") }}</router-link></p>
       </el-form-item>
       <el-form-item :label="t(tenant ? 'client.username' : 'tenant.firstUser')" for="tenant-user">

@@ -50,7 +50,7 @@ const { isBusy, error, change } = useChange(async () => {
     <el-form v-else-if="target" label-position="top" @submit.prevent="change()">
       <p class="form-note">{{ t("tenant.backEndAbout", { id: target.id }) }}</p>
       <el-form-item v-if="!target.stored" :label="t('section.field.bind')" for="back-end-bind">
-        <el-input id="back-end-bind" v-model.trim="form.bind" class="code" spellcheck="false" autocomplete="off" required />
+        <el-input id="back-end-bind" v-model.trim="form.bind" class="code" spellcheck="false" autocomplete="off" required autofocus />
         <p class="field-note">{{ t("tenant.backEndBind") }}</p>
       </el-form-item>
       <el-form-item :label="t('client.username')" for="back-end-user">
