@@ -7,7 +7,7 @@
 
 static void reader_hold(struct history_reader *r)
 {
-    history_reader_rewind(r);
+    history_reader_rewind(r, 0);
     history_reader_drop_page(r);
 }
 

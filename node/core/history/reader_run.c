@@ -256,7 +256,7 @@ void history_readers_suspend(struct session *s)
             history_reader_end(r);
             continue;
         }
-        history_reader_rewind(r);
+        history_reader_rewind(r, s->q ? s->q->sent - 1 : 0);
         reader_disconnect(r);
     }
 }

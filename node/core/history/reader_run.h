@@ -13,7 +13,8 @@ void history_reader_connect(struct history_reader *r, struct history_from from);
 void history_reader_end(struct history_reader *r);
 /* False: the session has no reader with this filter. */
 bool history_reader_remove(struct session *s, struct bytes subscribed);
-/* The session has got a connection, or is about to lose it. */
+/* The session has got a connection, or is about to lose it. A connection may go on in another tunnel, so the
+ * readers go back to what was sent only with history_readers_rewind(). */
 void history_readers_resume(struct session *s);
 void history_readers_suspend(struct session *s);
 

@@ -65,17 +65,32 @@ static bool acks_are_stored(struct history_reader *r)
     return progress_acked(r).last_match == r->stored.progress.last_match;
 }
 
-void history_reader_rewind(struct history_reader *r)
+void history_reader_rewind(struct history_reader *r, uint64_t passed)
 {
-    r->queued = progress_acked(r);
-    for (struct unacked_message m; r->unacked.first < r->unacked.all.n; r->unacked.first += sizeof m) {
-        memcpy(&m, r->unacked.all.p + r->unacked.first, sizeof m);
+    struct buffer *all = &r->unacked.all;
+    progress_acked(r);
+    for (size_t at = all->n; at > r->unacked.first;) {
+        struct unacked_message m;
+        at -= sizeof m;
+        memcpy(&m, all->p + at, sizeof m);
         slot_take_back(r->session->q, ring_at(&r->session->q->win, m.seq));
+        if (m.seq <= passed)
+            continue;
+        r->queued = m.before;
+        all->n = at;
     }
-    buffer_fini(&r->unacked.all);
-    r->unacked.first = 0;
+    if (r->unacked.first == all->n) {
+        buffer_fini(all);
+        r->unacked.first = 0;
+    }
     if (!progress_is_stored(r))
         history_reader_store(r);
+}
+
+void history_readers_rewind(struct session *s, uint64_t passed)
+{
+    for (struct history_reader *r = history_readers_of(s); r; r = r->next)
+        history_reader_rewind(r, passed);
 }
 
 /* ---- the row ---- */

@@ -14,8 +14,10 @@ enum { READER_ROW_PREFIX_N = sizeof READER_ROW_PREFIX - 1 };
 
 /* The reader's next message has this number in the queue. Call it before `queued` moves past the message. */
 void history_reader_on_queued(struct history_reader *r, uint64_t seq);
-/* Takes the unacknowledged messages out of the queue, goes back to the first of them, and stores that. */
-void history_reader_rewind(struct history_reader *r);
+/* Takes the unacknowledged messages out of the queue, goes back to the first one with a number above
+ * `passed`, and stores the position. The client's connection has those up to `passed`, or may have them. */
+void history_reader_rewind(struct history_reader *r, uint64_t passed);
+void history_readers_rewind(struct session *s, uint64_t passed);
 
 /* The views in the record last until the next call. */
 struct record_sub history_reader_record(struct history_reader *r);

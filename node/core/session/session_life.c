@@ -256,6 +256,7 @@ void session_attach(struct session *s, struct conn *c)
     s->since_ms = s->shard->wall_ms;
     s->was_reported_gone = 0;
     s->shard->counters.v[C_CLIENT_CONNECTED] += !c->is_delegated;
+    history_readers_rewind(s, 0);
     session_link(s, c);
     if (s->q) {
         session_pump(s);
@@ -294,6 +295,7 @@ static void session_go_offline(struct session *s, const char *reason)
         session_end_for(s, reason);
         return;
     }
+    history_readers_rewind(s, 0);
     persist_session(s);
     if (s->q && sendq_low(s->q) < s->q->next) /* the store knows which of these the client may have */
         persist_touch(s);

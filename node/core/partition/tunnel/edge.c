@@ -306,10 +306,9 @@ static bool may_repeat(const struct edge *e, const struct message_named *m)
 
 static void request_send(struct edge *e, enum connect_intent intent, uint64_t last_connection)
 {
-    const uint64_t waited_ms = e->shard->now_ms - e->arrived_ms;
-    const bool is_late = waited_ms >= CONNECTS_APART_MS;
+    const bool is_late = e->shard->now_ms - e->arrived_ms >= CONNECTS_APART_MS;
     const struct message_open request = {leadership_known(e->shard, e->partition), last_connection,
-                                         is_late ? hello_with_wait(e->hello, (uint32_t)waited_ms) : e->hello};
+                                         is_late ? hello_of_now(e) : e->hello};
     (intent == INTENT_DISCARD ? message_discard_put : message_open_put)(endpoint_frame(e->shard, &e->end),
                                                                         e->end.id, &request);
     if (is_late)

@@ -89,6 +89,8 @@ static void delivery_end(struct edge *e, struct delivery *d, bool is_allowed)
     if (is_sent || !d->how.qos)
         return;
     pidset_del(e->open, d->how.packet_id); /* so the next leader takes it as finished */
+    if (d->prefix.n)
+        e->withheld_id = d->how.packet_id;
     if (e->end.id && e->decides)
         SEND(e->shard, &e->end, withheld, .packet_id = d->how.packet_id,
              .rights = d->prefix.n ? rights_version(e) : 0);
@@ -164,6 +166,8 @@ static void id_open(struct edge *e, uint16_t packet_id)
 {
     e->open = e->open ? e->open : pidset_new();
     pidset_add(e->open, packet_id, 0);
+    if (unlikely(e->withheld_id == packet_id))
+        e->withheld_id = 0;
 }
 
 /* Gives a PUBLISH that has come without its payload the one of `owner`. */

@@ -345,7 +345,7 @@ void edge_hand_over(struct edge *e)
     for (uint32_t i = 0; e->open && e->open->n && i <= e->open->mask; i++)
         if (e->open->v[i].id)
             be16_put(buffer_add(&ids, 2), e->open->v[i].id);
-    const struct bytes hello = hello_with_wait(e->hello, (uint32_t)(e->shard->now_ms - e->arrived_ms));
+    const struct bytes hello = hello_of_now(e);
     old_leader_note(e);
     SEND(e->shard, &e->end, reopen, .to = leadership_known(e->shard, e->partition), .passed = e->passed,
          .hello = hello, .open_ids = buffer_bytes(&ids),

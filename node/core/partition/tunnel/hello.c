@@ -143,12 +143,14 @@ struct bytes hello_new(const struct conn *c, const struct connect *k, struct byt
     return encoded;
 }
 
-struct bytes hello_with_wait(struct bytes encoded, uint32_t waited_ms)
+struct bytes hello_of_now(const struct edge *e)
 {
-    Covey__Tunnel__Hello *m = covey__tunnel__hello__unpack(NULL, encoded.n, encoded.p);
+    Covey__Tunnel__Hello *m = covey__tunnel__hello__unpack(NULL, e->hello.n, e->hello.p);
     CHECK(m != NULL); /* hello_new() has made it */
     m->has_waited_ms = true;
-    m->waited_ms = waited_ms;
+    m->waited_ms = (uint32_t)(e->shard->now_ms - e->arrived_ms);
+    m->has_withheld_id = e->withheld_id != 0;
+    m->withheld_id = e->withheld_id;
     const struct bytes out = proto_pack(&m->base);
     covey__tunnel__hello__free_unpacked(m, NULL);
     return out;
@@ -194,6 +196,7 @@ bool hello_read(struct hello *h, struct bytes encoded)
         return false;
     *h = (struct hello){.connection = m->connection,
                         .waited_ms = m->waited_ms,
+                        .withheld_id = (uint16_t)m->withheld_id,
                         .connack = {.assigned_client_id = bytes_from(m->assigned_id),
                                     .auth_method = optional_bytes(m->has_auth_method, m->auth_method),
                                     .auth_data = optional_bytes(m->has_auth_data, m->auth_data)},

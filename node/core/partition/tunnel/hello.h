@@ -24,8 +24,9 @@ struct hello_decided {
 struct bytes hello_new(const struct conn *c, const struct connect *k, struct bytes body,
                        const struct hello_decided *d);
 
-/* Copies a Hello, and adds the time that its CONNECT has waited. The result is from malloc(). */
-struct bytes hello_with_wait(struct bytes encoded, uint32_t waited_ms);
+/* Copies the edge's Hello, and adds the time that its CONNECT has waited, and the message that it has
+ * withheld. The result is from malloc(). */
+struct bytes hello_of_now(const struct edge *e);
 /* Copies a Hello, with the rights that c has now. The result is from malloc(). */
 struct bytes hello_with_rights(struct bytes encoded, const struct conn *c, bool is_user_deleted);
 /* Copies a Hello, with the texts that v has. The result is from malloc(). */
@@ -34,6 +35,7 @@ struct bytes hello_with_verification(struct bytes encoded, const struct verifica
 struct hello {
     uint64_t connection;
     uint32_t waited_ms;
+    uint16_t withheld_id; /* as in struct edge */
     struct bytes client_id;
     struct connect connect;
     struct connack connack; /* the parts that the edge has decided */

@@ -44,13 +44,14 @@ struct edge {
     struct list kept;         /* the client's packets without an answer, oldest first */
     struct buffer subscribes; /* answered SUBSCRIBE packets whose retained messages are not through */
     uint64_t kept_bytes;
-    int64_t credit;      /* bytes that may be sent to the leader */
-    uint32_t consumed;   /* bytes from the leader for which it has no credit yet */
-    uint32_t pings;      /* that the leader has yet to answer */
-    bool has_relayed;    /* a packet, since the last of them */
-    bool decides;        /* the leader of the last tunnel takes verdicts */
-    bool is_reopening;   /* it has a place in the window */
-    bool had_old_leader; /* one that stores no replays has served `subscribes` */
+    int64_t credit;       /* bytes that may be sent to the leader */
+    uint32_t consumed;    /* bytes from the leader for which it has no credit yet */
+    uint32_t pings;       /* that the leader has yet to answer */
+    uint16_t withheld_id; /* the packet id of the last message of a history that it has withheld; 0: none */
+    bool has_relayed;     /* a packet, since the last of them */
+    bool decides;         /* the leader of the last tunnel takes verdicts */
+    bool is_reopening;    /* it has a place in the window */
+    bool had_old_leader;  /* one that stores no replays has served `subscribes` */
     bool drops_will;
     bool has_disconnect; /* the client has sent one */
     bool has_prefix;     /* see client_id_is_reservable() */

@@ -5,6 +5,7 @@
 #include "node/core/access/login_order.h"
 #include "node/core/conn_i.h"
 #include "node/core/deliver.h"
+#include "node/core/history/reader_store.h"
 #include "node/core/memory/pressure.h"
 #include "node/core/access/filter_resolve.h"
 #include "node/core/partition/lead_check.h"
@@ -55,6 +56,14 @@ static void queue_hand_over(struct session *s, const struct message_reopen *h)
     pidset_free(open);
 }
 
+/* A message that the edge has withheld is not open either. While one of a reader is in flight here, it would
+ * count as acknowledged, although the reader may have to keep its position (history/reader_hold.h). */
+static void readers_hand_over(struct session *s, const struct hello *hello, const struct message_reopen *h)
+{
+    const bool has_withheld = s->q && sendq_seq(s->q, hello->withheld_id);
+    history_readers_rewind(s, has_withheld ? 0 : h->passed);
+}
+
 static void filter_replay(struct conn *c, const struct subscribe_item *item)
 {
     struct session *s = c->session;
@@ -103,6 +112,7 @@ static void reopen(struct tunnel *t, struct session *s, const struct hello *hell
         log_escape(id, session_id(s)), (unsigned long long)h->passed);
     if (hello->waited_ms) /* an edge of 0.3.0 does not say */
         login_order_note(s, hello->waited_ms);
+    readers_hand_over(s, hello, h);
     connect_reopen(c, &hello->connect, s);
     if (s->q)
         queue_hand_over(s, h);
