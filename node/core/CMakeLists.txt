@@ -147,6 +147,7 @@ covey_library(NAME node_core SOURCES
   partition/stream/receiver.c
   partition/stream/send_queue.c
   partition/stream/sender.c
+  partition/stream/unmatched.c
   partition/stream/route.c
   partition/tunnel/tunnel.c
   partition/tunnel/tunnel_blob.c

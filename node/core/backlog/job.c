@@ -256,14 +256,24 @@ enum err jobs_load(struct node *n)
 
 /* ---- sending ---- */
 
+static struct pick submit_pick(const struct shard *sh, const struct publication *p, struct group_name name)
+{
+    const bool is_local = sh->settings->share_strategy == SHARE_LOCAL;
+    return (struct pick){name.filter, name.group,
+                         is_local ? job_node(sh) : (uint32_t)p->client_hash & PICK_NUMBER_MAX, PICK_BACKLOG};
+}
+
+void job_submit_kept(struct shard *sh, struct publication *p, struct group_name name)
+{
+    const struct pick pick = submit_pick(sh, p, name);
+    stream_move(&sh->partitions->local, p,
+                &(struct destinations){.partitions = 1ull << backlog_place(sh, name)}, &pick);
+}
+
 void job_submit(struct shard *sh, struct publication *p, struct group_name name)
 {
     const uint32_t place = backlog_place(sh, name);
-    const bool is_local = sh->settings->share_strategy == SHARE_LOCAL;
-    struct pick pick = {.filter = name.filter,
-                        .group = name.group,
-                        .member = is_local ? job_node(sh) : (uint32_t)p->client_hash & PICK_NUMBER_MAX,
-                        .kind = PICK_BACKLOG};
+    struct pick pick = submit_pick(sh, p, name);
     if (!node_is_alone(sh)) {
         stream_publish(sh, p, &(struct destinations){.partitions = 1ull << place}, &pick);
         return;

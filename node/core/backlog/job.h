@@ -34,6 +34,8 @@ uint32_t job_node(const struct shard *sh);
 
 /* Sends a new job to the backlog. Its publisher waits for that. */
 void job_submit(struct shard *sh, struct publication *p, struct group_name name);
+/* Sends a new job that a cluster's node has kept. It is in the shard's next batch. */
+void job_submit_kept(struct shard *sh, struct publication *p, struct group_name name);
 /* Sends a job that has been acknowledged to the backlog, also to a full one. It is in the next batch of the
  * partition, or of the shard if that is NULL. Its key is in its ticket, or in p->client_hash. */
 void job_requeue(struct shard *sh, struct partition *from, struct publication *p, struct group_name name);

@@ -37,6 +37,7 @@
 #include "node/core/partition/stream/receipts.h"
 #include "node/core/partition/stream/receiver.h"
 #include "node/core/partition/stream/sender.h"
+#include "node/core/partition/stream/unmatched.h"
 #include "node/core/partition/tunnel/tunnel.h"
 #include "node/core/refusals.h"
 #include "node/core/roam/forward.h"
@@ -57,6 +58,7 @@ void partitions_init(struct shard *sh)
                                                .features = RPC_FEATURES,
                                                .member = partition_member(&sh->node->conf.id)};
     source_init_local(&all->local, sh);
+    unmatched_init(&all->local);
     all->awaits_routes = all->holds_tunnels = true;
     list_init(&all->receivers_due);
     edges_init(sh);
@@ -81,6 +83,8 @@ enum err partitions_load(struct shard *sh)
     clocks_load(sh, sh->reader);
     shared_filters_load(sh, sh->reader);
     e = source_load(&sh->partitions->local, sh->reader);
+    if (e == OK)
+        e = unmatched_load(&sh->partitions->local, sh->reader);
     store_read_end(sh->reader);
     return e;
 }
@@ -97,6 +101,7 @@ void partitions_fini(struct shard *sh)
     mirror_fini(sh);
     interims_fini(sh);
     flushes_drop(sh, LINKS);
+    unmatched_fini(&all->local);
     source_fini(&all->local);
     shared_filters_fini(sh);
     stream_marks_fini(sh, &all->marks);
@@ -119,6 +124,7 @@ static void routes_await(struct shard *sh)
     const bool held_tunnels = all->holds_tunnels;
     if (!all->started_ms) /* before any client can subscribe, which may be before the first tick */
         all->started_ms = sh->now_ms;
+    unmatched_update(&all->local);
     all->holds_tunnels = unknown & ~all->outage.is_local;
     if (held_tunnels && !all->holds_tunnels)
         each_led (p, sh)
@@ -155,16 +161,6 @@ static void pauses_end(struct shard *sh)
         l->has_resigned = true;
         leader_change(sh, i);
     }
-}
-
-/* A partition without a majority holds up the messages of other subscribers for a limited time only. */
-static void stale_routes_end(struct shard *sh)
-{
-    enum { SNAPSHOT_MS = 2000 };
-    struct partitions *all = sh->partitions;
-    if (all->stale && sh->now_ms >= all->relinked_ms + SNAPSHOT_MS)
-        all->stale =
-            sh->now_ms < all->relinked_ms + TUNNEL_GRACE_MS ? partitions_unannounced(sh, all->stale) : 0;
 }
 
 static void traffic_tell(struct shard *sh)

@@ -164,6 +164,16 @@ uint64_t partitions_unannounced(const struct shard *sh, uint64_t partitions)
     return partitions;
 }
 
+/* A partition without a majority holds up the messages of other subscribers for a limited time only. */
+void stale_routes_end(struct shard *sh)
+{
+    enum { SNAPSHOT_MS = 2000 };
+    struct partitions *all = sh->partitions;
+    if (all->stale && sh->now_ms >= all->relinked_ms + SNAPSHOT_MS)
+        all->stale =
+            sh->now_ms < all->relinked_ms + TUNNEL_GRACE_MS ? partitions_unannounced(sh, all->stale) : 0;
+}
+
 bool resignation_take(struct shard *sh, const struct shard_message *m, struct leader *out)
 {
     *out = sh->partitions->leaders[m->resigned.partition];

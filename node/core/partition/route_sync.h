@@ -20,6 +20,8 @@ bool resignation_take(struct shard *sh, const struct shard_message *m, struct le
  * or has not heard from it since their link lost frames. Such a leader may have restarted, and lead no more.
  */
 uint64_t partitions_unannounced(const struct shard *sh, uint64_t partitions);
+/* Takes the partitions out of `stale` that have announced their routes, or have had the time for it. */
+void stale_routes_end(struct shard *sh);
 /* Runs the next slice of sweeping or resetting, if there is one. */
 void route_sync_step(struct shard *sh, uint32_t partition);
 

@@ -5,7 +5,8 @@
 /* The partitions' shared subscriptions, as the node last heard them. A node that starts without a majority
  * cannot learn any routes. A message that it keeps for all partitions reaches only their plain subscribers,
  * because the publisher's node has to address each group. So the node starts with the stored routes of the
- * groups, until the leaders replace them. With `refuse`, the filters tell it which messages to refuse.
+ * groups, until the leaders replace them; stream/unmatched.h serves the others. With `refuse`, the filters
+ * tell it which messages to refuse.
  *
  *     the node's STORE_META  "shared/" | u8 partition | be64 hash of the value   filter | u8 0 | group
  *                            "shared/" | u8 partition                            empty: all were heard

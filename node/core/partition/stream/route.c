@@ -8,6 +8,7 @@
 #include "node/core/partition/message.h"
 #include "node/core/partition/route_sync.h"
 #include "node/core/partition/shared_filters.h"
+#include "node/core/partition/stream/unmatched.h"
 #include "node/core/note.h"
 #include "node/core/deliver.h"
 #include "node/core/partition/tunnel/state.h"
@@ -145,6 +146,15 @@ static const char *obstacle_of(const struct shard *sh, const struct publication 
     return why && (p->conn || p->pending) && !publication_hops(p->origin) ? why : NULL;
 }
 
+/* Whether the message is kept for the shared subscriptions that the node may not know yet. */
+static bool is_unmatched(const struct shard *sh, const struct publication *p)
+{
+    const struct source *local = &sh->partitions->local;
+    const struct partition *from = publication_partition(p);
+    return p->m.qos && !sh->partitions->outage.has_no_groups && refusal_of(local, p) == RC_SUCCESS &&
+           !(from && source_is_closed(&from->source));
+}
+
 void stream_route(struct shard *sh, struct publication *p, const struct match *match)
 {
     const struct peers *peers = &sh->node->peers;
@@ -166,6 +176,13 @@ void stream_route(struct shard *sh, struct publication *p, const struct match *m
     }
     if (to.partitions)
         stream_publish(sh, p, &to, &(struct pick){0});
+    struct match plain;
+    if (unlikely(sh->partitions->local.unmatched != NULL) && !obstacle && is_unmatched(sh, p)) {
+        unmatched_publish(&sh->partitions->local, p, match);
+        plain = *match;
+        plain.shared_n = 0;
+        match = &plain;
+    }
     if (!is_replicated) {
         deliver_match(sh, p, match);
         return;

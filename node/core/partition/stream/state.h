@@ -11,6 +11,7 @@
 struct high_water_mark;
 struct outbox_draft;
 struct send_queue;
+struct unmatched;
 
 /* A destination of streams: a partition, or the local sessions of the node behind a link. */
 enum { DESTINATION_NODE = PARTITIONS_MAX, DESTINATIONS = DESTINATION_NODE + LINKS };
@@ -22,11 +23,12 @@ struct source {
     uint64_t number;             /* the last one given to a message or, in a partition, to a session */
     uint64_t incarnation;        /* numbers of different incarnations have nothing to do with each other */
     uint64_t stored;             /* of a local one: its outbox records up to this number are committed */
-    uint64_t bytes;              /* of the messages in its send queues */
+    uint64_t bytes;              /* of the messages in its send queues, and of the unmatched ones */
     uint64_t records;            /* in its outbox */
     uint64_t tunnels;            /* that the partition has had, see stream/receiver.h */
     uint32_t blobs;              /* that are under way, see blob_sender.h */
     struct outbox_draft *draft;  /* may be NULL */
+    struct unmatched *unmatched; /* of a local one, see unmatched.h; may be NULL */
     struct send_queue *send_queues[DESTINATIONS];
 };
 
