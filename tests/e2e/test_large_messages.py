@@ -216,7 +216,7 @@ class SlowLinks(LargeCase):
 
 class Absence(LargeCase):
     def test_a_node_that_was_away_catches_up_from_the_log(self) -> None:
-        nodes, devices = self.replicated({"log.level": "info"}), [Device(f"device{n}", 2) for n in range(16)]
+        nodes, devices = self.replicated({"log.level": "debug"}), [Device(f"device{n}", 2) for n in range(16)]
         for n, device in enumerate(devices):
             self.away(nodes[0], f"absent{n}", ["fleet", f"t/{device.name}"])
             device.connect(nodes[n % 2])
