@@ -150,7 +150,10 @@ void peer_note(struct mesh *m, struct peer *p)
                             : p->noted.runs_0_4 || peers_need_0_4(m->view); /* else it gets no link */
     e.is_seen_before_0_4 = p->version ? !e.runs_0_4 : p->noted.is_seen_before_0_4;
     e.has_owner_kinds = p->version ? p->features & RPC_FEATURE_OWNER_KINDS : p->noted.has_owner_kinds;
+    if (!e.epoch) /* for the shards, this bit is set before the next one, and cleared after it */
+        peers_bit_set(&m->view->never_linked, p->number, true);
     peers_bit_set(&m->view->trusting_prefixes, p->number, roster_entry_may_trust_prefixes(&e));
+    peers_bit_set(&m->view->never_linked, p->number, !e.epoch);
     peers_set_formats(m->view, p->number, e.reads_format_2, e.runs_0_4);
     peers_bit_set(&m->view->seen_before_0_4, p->number, e.is_seen_before_0_4);
     snprintf(e.name, sizeof e.name, "%s", p->name);
@@ -168,6 +171,7 @@ void peer_free(struct mesh *m, struct peer *p)
     peers_set_formats(m->view, p->number, true, true);
     peers_bit_set(&m->view->seen_before_0_4, p->number, false);
     peers_bit_set(&m->view->trusting_prefixes, p->number, false);
+    peers_bit_set(&m->view->never_linked, p->number, false);
     set_absent(m, p, false);
     peer_met(m, p);
     forward_drop(p);

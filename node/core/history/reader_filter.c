@@ -13,9 +13,14 @@ struct reader_filter reader_filter_split(struct bytes filter)
     return f;
 }
 
+/* A node that is joining has yet to say what it runs. It does not count, or each join would refuse readers.
+ */
 bool session_may_read_histories(const struct session *s)
 {
-    return (!session_is_persistent(s) && !s->is_proxy) || members_have_0_5(&s->shard->node->peers);
+    const struct peers *p = &s->shard->node->peers;
+    const uint64_t joining = peers_get(&p->never_linked);
+    return (!session_is_persistent(s) && !s->is_proxy) ||
+           (!peers_get(&p->maybe_before_0_4) && !(peers_get(&p->trusting_prefixes) & ~joining));
 }
 
 struct bytes reader_topic_join(struct shard *sh, struct bytes prefix, struct bytes topic)

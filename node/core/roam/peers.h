@@ -44,6 +44,7 @@ struct peers {
     uint64_t maybe_before_0_4;      /* members that run 0.3.0 or older, or have not said what they run */
     uint64_t seen_before_0_4;       /* those of them that were last seen with such a release */
     uint64_t trusting_prefixes;     /* members that may run 0.4.0, see rpc_features_trust_prefixes() */
+    uint64_t never_linked;          /* members that this node knows only from gossip */
     uint64_t uses_attrs;            /* not 0: a listener has client_attrs or publisher_properties */
     uint64_t shards_with_histories; /* that run a history or have a definition; written by the shards */
     uint64_t absent;                /* peers without a link */

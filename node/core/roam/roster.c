@@ -101,6 +101,7 @@ static bool entry_take(struct node *n, struct bytes key, struct bytes value)
     n->peers.ids[e.number] = e.id;
     peers_set_formats(&n->peers, e.number, e.reads_format_2, e.runs_0_4);
     peers_bit_set(&n->peers.seen_before_0_4, e.number, e.is_seen_before_0_4);
+    peers_bit_set(&n->peers.never_linked, e.number, !e.epoch);
     peers_bit_set(&n->peers.trusting_prefixes, e.number, roster_entry_may_trust_prefixes(&e));
     return true;
 }

@@ -11,6 +11,8 @@ covey_series(sick 40 sim_partitions --sick --seeds)
 covey_series(blobs 16 sim_partitions --blobs --seeds)
 covey_series(blob_handovers 4 sim_partitions --blobs --handovers --seeds)
 covey_series(histories 24 sim_partitions --histories --seeds)
+# In this seed a reader subscribes while an empty node joins.
+covey_series(history_join 1 sim_partitions --histories --from 54 --seeds)
 covey_series(history_handovers 8 sim_partitions --histories --handovers --seeds)
 covey_series(history_imports 14 sim_partitions --histories --imports --seeds)
 covey_series(mixed_partitions 40 sim_partitions ${mixed} --seeds)
