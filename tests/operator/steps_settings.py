@@ -10,7 +10,7 @@ import world
 from backends import AUTH_URL, CLOSED, HUB, REMOTE_PORT
 from checks import Finding
 from driver import BRIDGE, GROUPS, LAB, RULE, Operator
-from fleet import GROUP, LAB_PORT, TRAFFIC
+from fleet import AREAS, GROUP, LAB_PORT, TRAFFIC
 from plan import step
 
 KEYS_PER_STEP = 4
@@ -43,6 +43,9 @@ async def reload_with(op: Operator, changes: dict[str, Any]) -> None:
 @step(needs_all_nodes=True)
 async def reloaded_keys(op: Operator, dice: Random) -> None:
     """Every key that a reload applies gets another value in the nodes' files."""
+    # Subscriptions of earlier steps would deliver with authorization.no_match allow, although the HTTP server denies new ones.
+    for device in op.fleet.devices:
+        await op.execute(f"POST /clients/{device.name}/unsubscribe/bulk", [{"topic": f"{area}/in"} for area in AREAS[1:]])
     reloadable = inventory.reloadable_keys(op.site.program) - op.site.fixed_keys
     most = keys.changes(await op.get("/configs/keys"), reloadable, keys.chosen_values(op.site), dice)
     for changes in (most, keys.further_values(op.site)):
