@@ -2,7 +2,7 @@
 """What leaves a history, and what stays: erasures, the shares of a tight store, restores, and the gaps that readers are told of."""
 import os
 
-from harness import until, wire
+from harness import release_build, until, wire
 from programs import released
 from test_backup import UNBOUNDED
 from test_clock_set import Clock
@@ -12,6 +12,7 @@ from test_history_times import RELEASE_0_4_0
 
 
 class OneNode(HistoryCase):
+    @release_build      # without a sanitizer, the store fills within a second
     def test_a_busy_history_leaves_a_small_one_alone(self) -> None:
         node = self.node({**UNBOUNDED, "storage.map_size": "32MB", "node.workers": 4})
         before = self.recording(node, 20)

@@ -151,9 +151,10 @@ void histories_retain(struct shard *sh)
     }
     list_each (l, &all->all) {
         struct history *h = container_of(l, struct history, link);
-        if (history_is_running(h))
-            h->is_retention_due |=
-                is_due || h->session->q->queued_bytes > history_bytes_max(h) + EXCESS_BYTES;
+        if (!history_is_running(h))
+            continue;
+        history_growth_tell(h);
+        h->is_retention_due |= is_due || h->session->q->queued_bytes > history_bytes_max(h) + EXCESS_BYTES;
     }
     if (!all->is_retention_called)
         trim_all(sh, NULL);

@@ -284,7 +284,7 @@ void history_on_delete(struct shard *sh, const struct shard_message *m)
 void history_deletions_finish(struct shard *sh)
 {
     list_each_safe (l, &sh->histories->all) {
-        const struct history *h = container_of(l, struct history, link);
+        struct history *h = container_of(l, struct history, link);
         if (!h->deleter.id || h->is_retention_due || !history_is_running(h))
             continue;
         history_size_tell(h);

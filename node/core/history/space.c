@@ -9,6 +9,8 @@
 
 /* A history that has begun to run waits so long for the sizes of the others, before it gives way. */
 enum { SIZES_PATIENCE_MS = 10000 };
+/* A history may grow by an eighth and by so many bytes before it tells its size out of turn. */
+enum { UNTOLD_BYTES = 256 << 10 };
 
 /* ---- sizes ---- */
 
@@ -30,10 +32,11 @@ static uint64_t other_places(const struct shard *sh, struct bytes name)
     return places & ~(1ull << history_place(sh, name));
 }
 
-void history_size_tell(const struct history *h)
+void history_size_tell(struct history *h)
 {
     struct shard *sh = h->session->shard;
     const uint64_t bytes = h->session->q->queued_bytes;
+    h->told_bytes = bytes;
     history_note(sh, history_name(h), HISTORY_FACT_SIZE)->bytes = bytes;
     for (uint64_t places = other_places(sh, history_name(h)); places; places &= places - 1) {
         const uint8_t place = (uint8_t)__builtin_ctzll(places);
@@ -42,6 +45,12 @@ void history_size_tell(const struct history *h)
         if (peer != LINKS && link_has_0_5(sh, peer))
             SEND(sh, &to, history_size, .name = history_name(h), .bytes = bytes);
     }
+}
+
+void history_growth_tell(struct history *h)
+{
+    if (h->session->q->queued_bytes > h->told_bytes + h->told_bytes / 8 + UNTOLD_BYTES)
+        history_size_tell(h);
 }
 
 static bool sizes_are_known(const struct shard *sh)
@@ -106,7 +115,7 @@ void histories_share_space(struct shard *sh)
 {
     const struct store_space space = store_space_get(&sh->node->conf.space, node_is_alone(sh));
     list_each (l, &sh->histories->all) {
-        const struct history *h = container_of(l, struct history, link);
+        struct history *h = container_of(l, struct history, link);
         if (history_is_running(h))
             history_size_tell(h);
     }

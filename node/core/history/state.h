@@ -29,6 +29,7 @@ struct history {
     uint64_t unstored_bytes;
     uint64_t flush_ms;             /* when messages that nobody waits for need a commit; 0: there are none */
     uint64_t space_bytes;          /* what the store's free space allows it to have */
+    uint64_t told_bytes;           /* its size as the other histories know it */
     struct endpoint deleter;       /* waits until retention has dropped all messages; id 0: nobody does */
     uint64_t batch_bytes;          /* of the messages that it has dropped in `batch` */
     uint8_t batch;                 /* as in struct persist */
