@@ -413,7 +413,7 @@ class Clusters(SalvageCase):
         publisher = self.connected(nodes[2])
         publisher.publish("kept", b"retained value", qos=1, retain=True)
         publisher.publish("$delayed/3600/later", b"delayed value", qos=1)
-        nodes[2].kill()
+        self.assertEqual(nodes[2].stop(), 0)        # after a kill, the journal may still have the messages
         path = pathlib.Path(nodes[2].data, "store")
         flip(path, meta_pages(path)[1] + 16)
         flip_everywhere(path, b"retained value")
