@@ -16,14 +16,14 @@ export function devices({ browser, url, state }) {
     await page.getByTestId("device-add").focus();
     await press("Enter");
     await page.locator("#device-name:focus").waitFor();
-    await page.keyboard.type("olaf 1");
+    await page.keyboard.type("olaf 1@acme"); // the mock server takes the tenant from the user name
     await press("Tab");
     await page.keyboard.type("halle-8");
     await page.locator("[data-test='device-save']:enabled").waitFor();
     await press("Enter");
     same(await page.getByTestId("login-password").innerText(), "halle-8");
     await page.getByTestId("login-done").press("Enter");
-    await page.getByRole("cell", { name: "olaf 1", exact: true }).waitFor();
+    await page.getByRole("cell", { name: "olaf 1@acme", exact: true }).waitFor();
     await picture(page, "devices-users");
 
     await page.getByTestId("devices-rules").focus();
@@ -32,11 +32,11 @@ export function devices({ browser, url, state }) {
     await press("Enter");
     await page.locator("#rules-name").waitFor();
     await page.locator("#rules-name").focus();
-    await page.keyboard.type("olaf 1");
+    await page.keyboard.type("olaf 1@acme");
     await page.getByLabel("Topic filter").focus();
     await page.keyboard.type("press/${username}/#");
     await press("Enter");
-    await page.getByText("olaf 1 is saved.").last().waitFor();
+    await page.getByText("olaf 1@acme is saved.").last().waitFor();
     await page.getByText("allow publish and subscribe press/${username}/#").waitFor();
     await picture(page, "devices-rules");
     same(page.problems.join("\n"), "", "the browser complains");
