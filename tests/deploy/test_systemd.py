@@ -169,13 +169,21 @@ class Systemd(unittest.TestCase):
         self.assertEqual(self.out("systemctl is-enabled covey"), "enabled")
         self.assertEqual(self.out(f"journalctl _COMM=covey _SYSTEMD_INVOCATION_ID={self.show('InvocationID')} -p warning --no-pager -o cat"), "")
 
+    def test_the_commands_in_the_packaged_file_let_a_device_in(self):
+        told = re.findall(r"(?m)^# +(covey ctl (?:devices|config) [^#\n]*)", self.conf)
+        self.assertEqual(len(told), 3)
+        self.addCleanup(self.sh, "covey ctl config unset listeners.tcp.default && covey ctl devices switch authentication off"
+                                 " && covey ctl devices del alice")
+        for command in told:
+            self.sh(f"echo secret | {command}")
+        self.assertIn("RC:16", self.publish("-h 127.0.0.2 -u alice -P secret"))
+        self.assertIn("CONNACK (134)", self.publish("-h 127.0.0.2 -u alice -P wrong", check=False))
+
     def test_hardened_and_everything_works(self):
-        """TLS, passwords as the package's file tells to make them, rules, a Unix socket and a log with rotation, with no right
-        but to its own folders."""
+        """TLS, a password file, rules, a Unix socket and a log with rotation, with no right but to its own folders."""
         exposure = re.search(r"Overall exposure level for covey.service: ([0-9.]+)", self.out("systemd-analyze security --no-pager covey"))
         self.assertLessEqual(float(exposure[1]), 1.5)
-        told = re.search(r"^# +(covey passwd create .*)$", self.conf, re.M)[1]
-        self.sh(f"rm -f /etc/covey/users; echo secret | {told}")
+        self.sh("rm -f /etc/covey/users; echo secret | covey passwd create --file /etc/covey/users alice && chown covey: /etc/covey/users")
         shutil.copy(os.path.join(os.path.dirname(package()), "..", "..", "deploy", "make-certs"), self.machine.root + "/srv/")
         self.sh("rm -rf /etc/covey/certs; /srv/make-certs /etc/covey/certs && chown -R covey: /etc/covey/certs")
         self.write("allow user alice publish t/#\ndeny all all\n", "/etc/covey/acl.conf")
