@@ -27,10 +27,18 @@ struct exchange {
     void *arg;
 };
 
+struct peers_pause {
+    struct list link;
+    struct event *timer;
+    void (*done)(void *arg);
+    void *arg;
+};
+
 struct peers {
     struct peers_conf conf;
     struct list asked;
     struct list answering;
+    struct list pauses;
     uint32_t asked_n, answering_n;
     uint64_t next_id;
     struct event *tick;
@@ -116,6 +124,27 @@ void peers_ask(struct peers *p, const char *node, struct bytes request, enum pee
     x->arg = arg;
     if (delivery == PEERS_REPEATABLE)
         text_append(&x->request, request);
+}
+
+static void on_pause_end(evutil_socket_t fd, short what, void *arg)
+{
+    struct peers_pause *pause = arg;
+    (void)fd;
+    (void)what;
+    list_del(&pause->link);
+    event_free(pause->timer);
+    pause->done(pause->arg);
+    free(pause);
+}
+
+void peers_pause(struct peers *p, uint32_t ms, void (*done)(void *arg), void *arg)
+{
+    const struct timeval length = {ms / 1000, ms % 1000 * 1000L};
+    struct peers_pause *pause = mem_alloc(sizeof *pause);
+    *pause = (struct peers_pause){
+        .timer = evtimer_new(p->conf.env->base, on_pause_end, pause), .done = done, .arg = arg};
+    CHECK(!p->is_stopped && pause->timer && event_add(pause->timer, &length) == 0);
+    list_push(&p->pauses, &pause->link);
 }
 
 /* A new id keeps the pieces of an earlier answer out. If the link is down again, its next start repeats the
@@ -308,6 +337,7 @@ struct peers *peers_new(const struct peers_conf *conf)
     p->conf = *conf;
     list_init(&p->asked);
     list_init(&p->answering);
+    list_init(&p->pauses);
     p->next_id = wall_ms() << 20; /* not those of the life before */
     p->tick = event_new(conf->env->base, -1, EV_PERSIST, on_tick, p);
     CHECK(p->tick && event_add(p->tick, &every) == 0);
@@ -323,6 +353,8 @@ void peers_stop(struct peers *p)
     p->is_stopped = true;
     while (!list_is_empty(&p->asked))
         asked_end(container_of(p->asked.next, struct exchange, link), ERR_CLOSED);
+    while (!list_is_empty(&p->pauses))
+        on_pause_end(-1, 0, container_of(p->pauses.next, struct peers_pause, link));
 }
 
 void peers_free(struct peers *p)

@@ -42,6 +42,8 @@ enum peers_delivery { PEERS_AT_MOST_ONCE, PEERS_REPEATABLE };
 /* Sends the request to a node; done is called once with the answer, or with why there is none. */
 void peers_ask(struct peers *p, const char *node, struct bytes request, enum peers_delivery delivery,
                void (*done)(void *arg, enum err e, struct bytes answer), void *arg);
+/* Calls done after a pause between two requests, or earlier from peers_stop(). p is not stopped. */
+void peers_pause(struct peers *p, uint32_t ms, void (*done)(void *arg), void *arg);
 /* No call comes in any more, those that went out fail with ERR_CLOSED. NULL is fine. */
 void peers_stop(struct peers *p);
 void peers_free(struct peers *p); /* stopped, and no call is under way; NULL is fine */

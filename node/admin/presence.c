@@ -44,13 +44,17 @@ unsigned presence_confirm(const struct admin_env *env, struct bytes client_id, u
     return (before & after) | ((before | after) & PRESENCE_EDGE);
 }
 
-bool presence_is_unsettled(const struct admin_env *env, unsigned all, uint64_t since_ms)
+bool presence_expects_leader(const struct admin_env *env, uint64_t since_ms)
 {
     const struct replication_ops *ops = env->conf.replication;
     struct replication_status status;
-    if (!ops || all & PRESENCE_ATTACHED || all == PRESENCE_LEADER ||
-        mono_ms() - since_ms >= PRESENCE_WAIT_MS_MAX)
+    if (!ops || mono_ms() - since_ms >= PRESENCE_WAIT_MS_MAX)
         return false;
     ops->status(ops->ctx, &status);
     return status.state <= REPLICATION_UNAVAILABLE; /* in the other states, no leader is about to come */
+}
+
+bool presence_is_unsettled(const struct admin_env *env, unsigned all, uint64_t since_ms)
+{
+    return !(all & PRESENCE_ATTACHED) && all != PRESENCE_LEADER && presence_expects_leader(env, since_ms);
 }

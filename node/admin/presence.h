@@ -22,6 +22,8 @@ enum { PRESENCE_PAUSE_MS = 50, PRESENCE_WAIT_MS_MAX = 5000 };
 unsigned presence_get(const struct admin_env *env, struct bytes client_id);
 /* Call it after the lookup has failed. The bits that held for the time of the lookup. */
 unsigned presence_confirm(const struct admin_env *env, struct bytes client_id, unsigned before);
+/* Whether a request that began at `since_ms` (monotonic) may still wait for a partition's new leader. */
+bool presence_expects_leader(const struct admin_env *env, uint64_t since_ms);
 /* Whether to repeat a request that began at `since_ms` (monotonic), given the bits of all nodes. */
 bool presence_is_unsettled(const struct admin_env *env, unsigned all, uint64_t since_ms);
 

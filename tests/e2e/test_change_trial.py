@@ -2,6 +2,7 @@
 """A dry run tries a change on the known clients and on strangers."""
 import json
 import os
+import socket
 import unittest
 from typing import Any
 
@@ -109,10 +110,7 @@ class Trials(CostCase):
             "settings that are added or come back: 1 (mqtt.max_topic_levels); to undo it: config undo KEY",
             "clients that lose their will on sensors/gone: 1", "clients that lose the right to subscribe to commands/+/reset: 7",
             "clients that lose the right to publish to sensors/#: 7", "clients that gain the right to publish to debug/#: 7"}
-
-        def cost() -> set[str]:
-            return {line.removeprefix("Cost: ") for line in first.ask("import", export, "--dry-run").splitlines()[1:]}
-        until(lambda: cost() == expected, WAIT, lambda: cost() ^ expected)      # a partition may be changing its leader
+        self.assertEqual({line.removeprefix("Cost: ") for line in first.ask("import", export, "--dry-run").splitlines()[1:]}, expected)
         self.assertEqual(len(found(api.call("POST", "/listeners/tcp:default/stop", dry_run=True))["clients_refused tcp:default"]), 8)
         self.assertEqual([self.code(node) for node in nodes], [0, 0, 0])
         asked = self.dry_run(api, "PUT", "authorization.http", {"url": f"http://127.0.0.1:{self.free_port()}/"})
@@ -121,6 +119,37 @@ class Trials(CostCase):
         self.ctl(first, "import", export)
         devices[0].publish("debug/a", qos=1, expect=(0, 0x10))
         devices[0].publish("sensors/d0", qos=1, expect=(DENIED,))
+
+    def test_each_session_counts_once_while_leaders_change(self) -> None:
+        nodes, api = self.api_cluster(with_http=(0,), settings={"node.workers": 4, "authorization.built_in_database": True})
+        rules = "/authorization/sources/built_in_database/rules/all"
+        self.assertEqual(api.post(rules, {"rules": [{"permission": "allow", "action": "all", "topic": "a/#"}]}).status, 204)
+        names = sorted(f"d{i}" for i in range(40))
+        for name in names:
+            device = self.login(nodes[0], name, "fleet")
+            device.subscribe("a/in", 1)
+            if name < "d3":
+                device.disconnect()
+
+        def is_whole() -> None:
+            asked = api.call("DELETE", rules, dry_run=True)
+            self.assertEqual((found(asked).get("topics_lost a/in subscribe"), asked.data.get("unknown")), (names, None))
+        nodes.await_state("safe")
+        nodes[1].freeze()
+        is_whole()
+        nodes[1].thaw()
+        is_whole()
+        nodes.await_state("safe")
+        nodes[2].kill()
+        is_whole()
+        nodes[1].kill()
+        asked = api.call("DELETE", rules, dry_run=True)
+        self.assertEqual((list(found(asked, "unknown")), asked.data["not_counted"]), (["sessions_unknown partitions"], ["covey@n2", "covey@n3"]))
+        with socket.socket(socket.AF_UNIX) as waiting:       # the node stops while this dry run waits for leaders
+            waiting.connect(nodes[0].ctl_socket())
+            waiting.sendall(b"config\0set\0mqtt.max_inflight\0" + b"7\0--dry-run\0\0")
+            nodes[0].ask("status")
+            self.assertEqual(nodes[0].stop(), 0)
 
     def test_an_import_names_what_it_brings_back(self) -> None:
         node = self.api_node()

@@ -122,7 +122,7 @@ class Outcome:
     before: Rights
     after: Rights | None    # of a new connection; None: its listener does not answer
     is_disconnected: bool
-    stopping_node: str = ""     # of a persistent client: a node that was handing its sessions over during the dry run
+    is_persistent: bool = False
 
 
 def _is_about(row: Mapping[str, Any], right: str) -> bool:
@@ -151,7 +151,8 @@ def client_was_foretold(dry_run: Mapping[str, Any], client: Outcome, areas: Coll
         if bool(rows(f"clients_{word}")) != has_happened and (is_known or not has_happened):
             yield Finding(8, f"{client.name} is {'' if has_happened else 'not '}{word}, unlike in the dry run")
     # A session's leader judges its subscriptions.
-    known = () if not is_known else ("publish",) if client.stopping_node in dry_run.get("not_counted", ()) else ("publish", "subscribe")
+    lacks_leader = client.is_persistent and any(row["kind"] == "sessions_unknown" for row in dry_run.get("unknown", ()))
+    known = () if not is_known else ("publish",) if lacks_leader else ("publish", "subscribe")
     if client.after:
         yield from _rights_were_foretold(client.name, "loses", rows("topics_lost", "rights_lost"), client.before - client.after, areas, known)
         yield from _rights_were_foretold(client.name, "gains", rows("topics_gained"), client.after - client.before, areas, known)

@@ -303,7 +303,6 @@ class Operator:
             return {**found, "solo": await self.fleet.of("solo")[0].rights()}      # a new connection lacks the entries of its client id
         running = {member.number for member in self.members()}
         links = {d: d.connection for d in self.fleet.devices if d.connection and d.node() in running}
-        stopping = self.absent.name if self.absent and self.absent.is_alive() else ""
         dry_run = await dry_runs.ask(self.site, node, *route)
         if not is_route(call):
             lines = await dry_runs.lines_of_command(self.site, node, call, body)
@@ -313,7 +312,7 @@ class Operator:
 
         async def observe() -> Iterable[Finding]:
             after = await rights()
-            outcomes = [Outcome(d.name, had, after[d.user], link.lost.is_set(), "" if d.plan.clean else stopping)
+            outcomes = [Outcome(d.name, had, after[d.user], link.lost.is_set(), not d.plan.clean)
                         for d, link in links.items() if (had := before[d.user])]
             findings = [*(finding for outcome in outcomes for finding in checks.client_was_foretold(dry_run, outcome, fleet.AREAS)),
                         *checks.strangers_were_foretold(dry_run, fleet.LISTENERS, await fleet.open_listeners(node) - was_open)]

@@ -103,9 +103,9 @@ class Checks(unittest.TestCase):
             self.passes(judged(outcome, kind))
             self.finds(judged(outcome), 8, "dry run")
             self.finds(judged(Outcome("c", MORE, MORE, False), kind, "login_unknown"), 8, "dry run")
-        handed_over = Outcome("c", frozenset({"connect"}), MORE, False, "n3")
-        self.finds(checks.client_was_foretold({"cost": [], "not_counted": ["n3"]}, handed_over, ["a"]), 8, "gains publish")
-        self.assertEqual(len(list(checks.client_was_foretold({"cost": [], "not_counted": []}, handed_over, ["a"]))), 2)
+        handed_over = Outcome("c", frozenset({"connect"}), MORE, False, True)
+        self.finds(checks.client_was_foretold({"cost": [], "unknown": [{"kind": "sessions_unknown"}]}, handed_over, ["a"]), 8, "gains publish")
+        self.assertEqual(len(list(checks.client_was_foretold({"cost": [], "not_counted": ["n3"]}, handed_over, ["a"]))), 2)
         opens = {"cost": [{"name": "lab", "stranger": "anonymous"}]}
         self.passes(checks.strangers_were_foretold(opens, ["lab"], ["lab"]))
         self.finds(checks.strangers_were_foretold(opens, ["lab"], []), 8, "admits no strangers")

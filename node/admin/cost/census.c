@@ -10,6 +10,7 @@
 #include "node/core/clock/own_time.h"
 #include "node/core/history/reader.h"
 #include "node/core/mount.h"
+#include "node/core/partition/state.h"
 #include "node/core/retain/delayed_topic.h"
 #include "node/core/session/session_tenant.h"
 #include "node/rights/identity.h"
@@ -35,6 +36,7 @@ struct census {
     uint32_t cache_at, cache_n;
     struct gate_slot *publishes; /* copies of cached verdicts, by identity */
     uint32_t publishes_n, publishes_cap;
+    struct leadership leads[PARTITIONS_MAX]; /* before the walk; epoch 0: none */
 };
 
 struct known_client {
@@ -342,9 +344,33 @@ static void slice_judge(struct shard *sh, void *census)
     } while (w->at < w->places_n && clock_us(CLOCK_MONOTONIC) < end_us);
 }
 
+static void leads_note(struct shard *sh, void *census)
+{
+    struct census *w = census;
+    const struct partitions *all = sh->partitions;
+    for (uint32_t i = 0; all && !all->outage.has_no_groups && i < sh->node->conf.partitions.count; i++) {
+        w->trial->partitions |= 1ull << i;
+        if (all->led[i])
+            w->leads[i] = all->led[i]->lead;
+    }
+}
+
+static void leads_confirm(struct shard *sh, void *census)
+{
+    struct census *w = census;
+    const struct partitions *all = sh->partitions;
+    for (uint32_t i = 0; all && i < PARTITIONS_MAX; i++) {
+        if (w->leads[i].epoch && partition_led(all, &w->leads[i]))
+            w->trial->partitions_led |= 1ull << i;
+        else if (w->leads[i].epoch || all->led[i])
+            w->trial->partitions_moved |= 1ull << i;
+    }
+}
+
 static void census_begin(struct census *w, struct trial *t, uint32_t worker)
 {
     *w = (struct census){.trial = t};
+    shard_ask(t->env->conf.io, worker, leads_note, w);
     do
         shard_ask(t->env->conf.io, worker, publishes_copy, w);
     while (w->cache_at < w->cache_n && w->cache_at < CACHE_SLOTS_MAX);
@@ -352,8 +378,9 @@ static void census_begin(struct census *w, struct trial *t, uint32_t worker)
         qsort(w->publishes, w->publishes_n, sizeof *w->publishes, publish_cmp);
 }
 
-static void census_end(struct census *w)
+static void census_end(struct census *w, uint32_t worker)
 {
+    shard_ask(w->trial->env->conf.io, worker, leads_confirm, w);
     w->trial->judged += w->judged;
     w->trial->known += w->at ? w->judged * w->places_n / w->at + (w->at < w->places_n) : 0;
     for (uint32_t i = 0; i < w->publishes_n; i++)
@@ -377,7 +404,7 @@ static void workers_walk(struct trial *t)
         }
     }
     for (uint32_t i = 0; i < n; i++)
-        census_end(&all[i]);
+        census_end(&all[i], i);
     free(all);
 }
 
@@ -387,8 +414,10 @@ static json_t *census_result(const struct trial *t)
     for (const struct trial_listener *l = t->listeners; l < t->listeners + t->listeners_n; l++)
         if (l->conf[BEFORE])
             json_put(unaffected, l->conf[BEFORE]->name, json_of_u64(l->unaffected));
-    return json_pack("{so so so so}", "rows", trial_rows_json(&t->rows, 0, ROW_KINDS), "judged",
-                     json_of_u64(t->judged), "known", json_of_u64(t->known), "unaffected", unaffected);
+    return json_pack("{so so so so sI sI sI}", "rows", trial_rows_json(&t->rows, 0, ROW_KINDS), "judged",
+                     json_of_u64(t->judged), "known", json_of_u64(t->known), "unaffected", unaffected,
+                     "partitions", (json_int_t)t->partitions, "partitions_led", (json_int_t)t->partitions_led,
+                     "partitions_moved", (json_int_t)t->partitions_moved);
 }
 
 json_t *census_run(const struct admin_env *env, const struct trial_conf *conf)

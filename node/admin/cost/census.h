@@ -8,9 +8,9 @@
 
 #include "node/admin/cost/state.h"
 
-/* Returns {"rows" (rows.h), "judged", "known", "unaffected": {LISTENER: connections}}, or NULL if this node
- * cannot tell. Blocks the admin thread for up to a good second, and each worker for a few milliseconds at a
- * time. */
+/* Returns {"rows" (rows.h), "judged", "known", "unaffected": {LISTENER: connections}, "partitions",
+ * "partitions_led", "partitions_moved"}, or NULL if this node cannot tell. Blocks the admin thread for up to
+ * a good second, and each worker for a few milliseconds at a time. */
 json_t *census_run(const struct admin_env *env, const struct trial_conf *conf);
 
 #endif

@@ -35,6 +35,7 @@ static const struct {
     [ROW_RETAINED_HIDDEN] = {.name = "retained_hidden"},
     [ROW_LOGIN_UNKNOWN] = {.name = "login_unknown"},
     [ROW_RIGHTS_UNKNOWN] = {.name = "rights_unknown"},
+    [ROW_SESSIONS_UNKNOWN] = {.name = "sessions_unknown"},
 };
 
 /* ---- counting ---- */
@@ -200,6 +201,8 @@ static json_t *row_text(enum row_kind kind, const char *name, const char *detail
     case ROW_RIGHTS_UNKNOWN:
         return json_sprintf("clients of %s whose topics depend on a server, or are too many to try: %lld",
                             name, n);
+    case ROW_SESSIONS_UNKNOWN:
+        return json_sprintf("partitions whose sessions are not counted, as no leader has answered: %lld", n);
     default:
         return NULL;
     }

@@ -6,7 +6,7 @@
 
 #include "node/admin/kit/json.h"
 
-/* The names of the last two kinds end in "unknown": they say what a trial cannot judge. */
+/* The names of the last three kinds end in "unknown": they say what a trial cannot judge. */
 enum row_kind {
     ROW_DISCONNECTED,
     ROW_REFUSED,
@@ -26,12 +26,13 @@ enum row_kind {
     ROW_RETAINED_HIDDEN,
     ROW_LOGIN_UNKNOWN,
     ROW_RIGHTS_UNKNOWN,
+    ROW_SESSIONS_UNKNOWN,
     ROW_KINDS,
 };
 #define ROW_KIND_WORDS                                                                                  \
     "strangers_admitted|topics_lost|queued_messages_denied|rights_lost|topics_gained|clients_admitted|" \
     "clients_remounted|subscription_traffic_lost|rule_traffic_lost|bridge_traffic_lost|"                \
-    "history_traffic_lost|group_traffic_lost|retained_hidden|login_unknown|rights_unknown"
+    "history_traffic_lost|group_traffic_lost|retained_hidden|login_unknown|rights_unknown|sessions_unknown"
 
 enum { ROW_CLIENTS_MAX = 50, ROW_TOPICS_MAX = 30 /* of one kind; further ones have the name "..." */ };
 

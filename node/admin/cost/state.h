@@ -65,6 +65,9 @@ struct trial {
     bool moves_topics;      /* a listener has a mount_filter */
     uint64_t deadline_ms;   /* monotonic; what is not judged by then is left out */
     uint64_t judged, known; /* connections, sessions and retained messages */
+    /* A bit for each partition of the cluster, for each one that this node has led throughout the trial, and
+     * for each one that it has led for only a part of it. */
+    uint64_t partitions, partitions_led, partitions_moved;
     struct trial_rows rows;
     struct buffer topic, filter, name; /* scratch space */
 };

@@ -3,6 +3,7 @@
 
 #include "node/admin/api_parts.h"
 #include "node/admin/fan.h"
+#include "node/admin/presence.h"
 #include "node/admin/settings/cost_count.h"
 #include "node/admin/settings/section_cost.h"
 #include "node/admin/settings/setting_status.h"
@@ -46,12 +47,22 @@ bool setting_cost_serve(struct admin_env *env, const struct peer_request *r)
     return true;
 }
 
+/* A partition that two nodes have led has moved between their trials. */
+static void partitions_add(struct setting_cost *cost, const json_t *trial)
+{
+    const uint64_t led = (uint64_t)json_int(trial, "partitions_led", 0);
+    cost->partitions |= (uint64_t)json_int(trial, "partitions", 0);
+    cost->partitions_moved |= (uint64_t)json_int(trial, "partitions_moved", 0) | (led & cost->partitions_led);
+    cost->partitions_led |= led;
+}
+
 static void part_add(struct setting_cost *cost, const char *node, const json_t *answer)
 {
     const json_t *counts = json_object_get(answer, "cost"), *trial = json_object_get(answer, "trial");
     const char *name;
     json_t *n;
     trial_rows_merge(&cost->rows, json_object_get(trial, "rows"));
+    partitions_add(cost, trial);
     cost->judged += (uint64_t)json_int(trial, "judged", 0);
     cost->known += (uint64_t)json_int(trial, "known", 0);
     if (!json_is_object(counts))
@@ -77,6 +88,41 @@ const json_t *setting_cost_unusable_address(const struct setting_cost *cost, con
     return NULL;
 }
 
+/* ---- rounds ---- */
+
+static void round_fini(struct setting_cost *cost)
+{
+    trial_rows_fini(&cost->rows);
+    json_decref(cost->too_old);
+    json_decref(cost->counts);
+    json_decref(cost->not_counted);
+    json_decref(cost->addresses);
+    json_decref(cost->reports);
+}
+
+static void on_cost_pause_end(void *arg);
+
+/* Returns true after the last part of the last round. */
+static bool part_end(struct setting_cost *cost)
+{
+    enum { ROUND_PAUSE_MS = 200 };
+    if (--cost->waiting)
+        return false;
+    const struct api *api = cost->api;
+    const uint64_t missing = cost->partitions & ~cost->partitions_led;
+    if (json_array_size(cost->too_old) || !(missing || cost->partitions_moved))
+        return true;
+    if (api->peers && !api->is_stopping && presence_expects_leader(api->env, cost->since_ms)) {
+        cost->waiting = 1;
+        peers_pause(api->peers, ROUND_PAUSE_MS, on_cost_pause_end, cost);
+        return false;
+    }
+    trial_rows_add(&cost->rows,
+                   (struct row_key){.kind = ROW_SESSIONS_UNKNOWN, .name = bytes_str("partitions")},
+                   (uint64_t)__builtin_popcountll(missing));
+    return true;
+}
+
 struct cost_question {
     struct setting_cost *cost;
     char *node;
@@ -93,30 +139,24 @@ static void on_cost_answer(void *arg, enum err e, struct bytes text)
     json_decref(answer);
     free(q->node);
     free(q);
-    if (--cost->waiting == 0)
+    if (part_end(cost))
         cost->done(cost->arg);
 }
 
-static json_t *cost_request_new(json_t *change)
-{
-    json_t *keys = json_object_get(change, "settings");
-    void *one = json_object_size(keys) == 1 ? json_object_iter(keys) : NULL;
-    return json_pack(
-        "{so so*}", "change_cost", change, "setting_cost",
-        one ? json_pack("{ss sO}", "key", json_object_iter_key(one), "state", json_object_iter_value(one))
-            : NULL);
-}
-
-/* The other nodes are asked first, so that all count at the same time. */
-bool setting_cost_begin(struct setting_cost *cost, struct api *api, json_t *change, void (*done)(void *arg),
-                        void *arg)
+/* The other nodes are asked first, so that all count at the same time. The caller ends this node's part. */
+static void round_begin(struct setting_cost *cost)
 {
     enum { REQUEST_BYTES_MAX = 32 << 20 };
-    json_t *others = fan_others(api->env), *request = cost_request_new(change);
+    const struct api *api = cost->api;
+    json_t *others = fan_others(api->env);
     size_t n;
-    char *text = json_text(request, &n);
-    *cost = (struct setting_cost){.done = done,
-                                  .arg = arg,
+    char *text = json_text(cost->request, &n);
+    round_fini(cost);
+    *cost = (struct setting_cost){.done = cost->done,
+                                  .arg = cost->arg,
+                                  .api = cost->api,
+                                  .request = cost->request,
+                                  .since_ms = cost->since_ms,
                                   .too_old = json_array(),
                                   .counts = json_object(),
                                   .not_counted = json_array(),
@@ -133,24 +173,49 @@ bool setting_cost_begin(struct setting_cost *cost, struct api *api, json_t *chan
         else
             peers_ask(api->peers, node, bytes_of(text, n), PEERS_REPEATABLE, on_cost_answer, q);
     }
-    json_t *own = own_answer(api->env, change);
+    json_t *own = own_answer(api->env, json_object_get(cost->request, "change_cost"));
     part_add(cost, node_conf(api->env->conf.node)->name, own);
     free(text);
-    json_decref(request);
     json_decref(own);
     json_decref(others);
-    return --cost->waiting > 0;
+}
+
+/* A node that stops answers with the last round's sums. */
+static void on_cost_pause_end(void *arg)
+{
+    struct setting_cost *cost = arg;
+    if (!cost->api->is_stopping)
+        round_begin(cost);
+    if (part_end(cost))
+        cost->done(cost->arg);
+}
+
+static json_t *cost_request_new(json_t *change)
+{
+    json_t *keys = json_object_get(change, "settings");
+    void *one = json_object_size(keys) == 1 ? json_object_iter(keys) : NULL;
+    return json_pack(
+        "{so so*}", "change_cost", change, "setting_cost",
+        one ? json_pack("{ss sO}", "key", json_object_iter_key(one), "state", json_object_iter_value(one))
+            : NULL);
+}
+
+bool setting_cost_begin(struct setting_cost *cost, struct api *api, json_t *change, void (*done)(void *arg),
+                        void *arg)
+{
+    *cost = (struct setting_cost){
+        .done = done, .arg = arg, .api = api, .request = cost_request_new(change), .since_ms = mono_ms()};
+    round_begin(cost);
+    return !part_end(cost);
 }
 
 void setting_cost_fini(struct setting_cost *cost)
 {
-    trial_rows_fini(&cost->rows);
-    json_decref(cost->too_old);
-    json_decref(cost->counts);
-    json_decref(cost->not_counted);
-    json_decref(cost->addresses);
-    json_decref(cost->reports);
+    round_fini(cost);
+    json_decref(cost->request);
 }
+
+/* ---- words ---- */
 
 static json_t *cost_text(enum cost_kind kind, const char *name, long long n)
 {
@@ -221,6 +286,7 @@ json_t *setting_cost_put(const struct setting_cost *cost, json_t *answer)
 {
     json_t *rows = setting_cost_rows(cost->counts),
            *found = trial_rows_json(&cost->rows, ROW_STRANGERS, ROW_LOGIN_UNKNOWN);
+    json_t *unknown = trial_rows_json(&cost->rows, ROW_LOGIN_UNKNOWN, ROW_KINDS);
     counted_clients_name(rows, &cost->rows);
     repeated_rows_drop(found, cost->counts);
     json_array_extend(rows, found);
@@ -228,8 +294,9 @@ json_t *setting_cost_put(const struct setting_cost *cost, json_t *answer)
     json_put(answer, "dry_run", json_true());
     json_put(answer, "cost", rows);
     json_put(answer, "not_counted", json_incref(cost->not_counted));
-    if (cost->rows.first[ROW_LOGIN_UNKNOWN] || cost->rows.first[ROW_RIGHTS_UNKNOWN])
-        json_put(answer, "unknown", trial_rows_json(&cost->rows, ROW_LOGIN_UNKNOWN, ROW_KINDS));
+    if (json_array_size(unknown))
+        json_put(answer, "unknown", json_incref(unknown));
+    json_decref(unknown);
     if (json_array_size(cost->too_old))
         json_put(answer, "too_old", json_incref(cost->too_old));
     if (cost->judged < cost->known)

@@ -23,6 +23,12 @@
 struct setting_cost {
     void (*done)(void *arg);
     void *arg;
+    struct api *api;
+    json_t *request;
+    uint64_t since_ms; /* monotonic */
+    /* The other fields are the sums of one round. The nodes count again unless exactly one of them has
+     * counted each partition. */
+    uint64_t partitions, partitions_led, partitions_moved; /* a bit each, see cost/state.h */
     struct trial_rows rows;
     uint64_t judged, known;
     json_t *too_old; /* the names of the nodes that run no trial */
