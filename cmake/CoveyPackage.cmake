@@ -65,7 +65,7 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_COMPRESSION_TYPE xz)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(debian ${CMAKE_SOURCE_DIR}/deploy/debian)
-set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${debian}/conffiles ${debian}/postinst ${debian}/prerm ${debian}/postrm)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${debian}/postinst ${debian}/prerm ${debian}/postrm)
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_INSTALL_CMAKE_PROJECTS "${CMAKE_BINARY_DIR};${PROJECT_NAME};ALL;/")
@@ -83,7 +83,7 @@ configure_file(${CMAKE_SOURCE_DIR}/CHANGELOG.md ${made}/CHANGELOG.md COPYONLY)
 execute_process(COMMAND ${GZIP} -9nfk ${made}/CHANGELOG.md COMMAND_ERROR_IS_FATAL ANY)
 
 # These have no place under another prefix.
-install(FILES ${debian}/covey.yaml DESTINATION /etc/covey COMPONENT debian EXCLUDE_FROM_ALL)
+install(FILES ${debian}/covey.yaml DESTINATION /usr/share/covey COMPONENT debian EXCLUDE_FROM_ALL)
 install(FILES ${CMAKE_SOURCE_DIR}/deploy/systemd/covey.service DESTINATION /lib/systemd/system COMPONENT debian
   EXCLUDE_FROM_ALL)
 install(FILES ${debian}/copyright ${made}/changelog.gz ${made}/CHANGELOG.md.gz DESTINATION /usr/share/doc/covey

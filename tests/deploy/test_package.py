@@ -8,6 +8,7 @@ import functools
 import glob
 import gzip
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -69,12 +70,25 @@ def ready_tar(tar=READY_TAR, more=()):
     return tar
 
 
+def conffile_package(to: str) -> None:
+    """The same package with an earlier version and a conffile, as up to 0.4.0."""
+    with tempfile.TemporaryDirectory() as folder:
+        root = pathlib.Path(folder, "p")
+        run("dpkg-deb", "-R", package(), root)
+        control, default = root / "DEBIAN/control", root / "usr/share/covey/covey.yaml"
+        control.write_text(control.read_text().replace(f"Version: {field('Version')}", "Version: 0.4.0"))
+        (root / "DEBIAN/conffiles").write_text("/etc/covey/covey.yaml\n")
+        (root / "etc/covey").mkdir(parents=True)
+        (root / "etc/covey/covey.yaml").write_text("# Of 0.4.0.\n" + default.read_text())
+        run("dpkg-deb", "--root-owner-group", "-Znone", "-b", root, to)
+
+
 def newer_package(to):
     """The same package with a later version and another default configuration, as the file `to`."""
     with tempfile.TemporaryDirectory() as folder:
         run("dpkg-deb", "-R", package(), folder + "/p")
         for path, old, new in (("DEBIAN/control", f"Version: {field('Version')}", "Version: 99.0"),
-                               ("etc/covey/covey.yaml", "node:\n", "# Of 99.0.\nnode:\n")):
+                               ("usr/share/covey/covey.yaml", "node:\n", "# Of 99.0.\nnode:\n")):
             with open(f"{folder}/p/{path}", "r+", encoding="utf-8") as file:
                 text = file.read()
                 assert old in text, path
@@ -112,10 +126,10 @@ class TestPackage(unittest.TestCase):
             with open(f"{folder}/lib/systemd/system/covey.service", encoding="utf-8") as file:
                 unit = file.read()
             for path in re.findall(r"(?<==)/usr/bin/\S+|/etc/covey/\S+\.yaml", unit):
-                self.assertTrue(os.path.exists(folder + path), path)
+                self.assertTrue(os.path.exists(folder + path.replace("/etc/", "/usr/share/")), path)
             # Names that steer the tests would be taken for misspelt keys.
             plain = {k: v for k, v in os.environ.items() if not k.startswith("COVEY_")}
-            run(program, "check-config", folder + "/etc/covey/covey.yaml", env=plain)
+            run(program, "check-config", folder + "/usr/share/covey/covey.yaml", env=plain)
 
 
 class TestLife(unittest.TestCase):
@@ -180,7 +194,7 @@ class TestLife(unittest.TestCase):
         data = os.stat(self.root + "/var/lib/covey")
         self.assertEqual((data.st_uid, data.st_mode & 0o777), (self.uid, 0o700))
         self.assertTrue(self.exists("/etc/systemd/system/multi-user.target.wants/covey.service"))
-        self.assertIn("/etc/covey/covey.yaml", self.inside("dpkg-query", "-W", "-f", "${Conffiles}", "covey").stdout)
+        self.inside("cmp", "/etc/covey/covey.yaml", "/usr/share/covey/covey.yaml")
 
         process = self.started()
         self.assertIn("is started", self.inside("covey", "ctl", "status").stdout)
@@ -193,8 +207,7 @@ class TestLife(unittest.TestCase):
         with open(self.root + "/etc/covey/covey.yaml", "a", encoding="utf-8") as file:
             file.write("mqtt:\n  max_inflight: 7\n")
         newer_package(self.root + "/tmp/new.deb")
-        self.assertEqual(self.dpkg("-i", "--force-confold", "/tmp/new.deb")[:2], ["ii", "99.0"])
-        self.assertTrue(self.exists("/etc/covey/covey.yaml.dpkg-dist"))
+        self.assertEqual(self.dpkg("-i", "/tmp/new.deb")[:2], ["ii", "99.0"])
         process = self.started()
         self.assertIn("mqtt.max_inflight: 7 ", self.inside("covey", "config", "show").stdout)
         with Client(port=self.port.number, timeout=WAIT) as client:
@@ -212,6 +225,19 @@ class TestLife(unittest.TestCase):
         for path in ("/var/lib/covey", "/var/log/covey", "/etc/covey",
                      "/etc/systemd/system/multi-user.target.wants/covey.service", "/etc/systemd/system/covey.service"):
             self.assertFalse(self.exists(path), path)
+
+    def test_an_upgrade_keeps_an_edited_conffile_and_asks_nothing(self) -> None:
+        conffile_package(self.root + "/tmp/old.deb")
+        self.assertEqual(self.dpkg("-i", "/tmp/old.deb")[:2], ["ii", "0.4.0"])
+        conf = pathlib.Path(self.root, "etc/covey/covey.yaml")
+        conf.write_text(edited := conf.read_text() + "mqtt.max_inflight: 7\n")
+        self.assertEqual(self.dpkg("-i", self.put(package(), "covey.deb"))[:2], ["ii", field("Version")])
+        self.assertEqual((os.listdir(conf.parent), conf.read_text()), (["covey.yaml"], edited))
+        self.assertEqual(self.dpkg("-i", "/tmp/old.deb")[:2], ["ii", "0.4.0"])
+        self.assertEqual(conf.read_text(), edited)
+        self.dpkg("-i", "/tmp/covey.deb")
+        self.dpkg("-P", "covey")
+        self.assertFalse(self.exists("/etc/covey"))
 
 
 if __name__ == "__main__":

@@ -313,7 +313,7 @@ listeners:
         self.sh("mosquitto_sub -c -i away -q 1 -t for/away -E && mosquitto_pub -q 1 -t for/away -m waiting")
         before = self.show("MainPID")
         newer_package(self.machine.root + "/srv/new.deb")
-        self.sh("dpkg -i --force-confold /srv/new.deb")
+        self.sh("dpkg -i /srv/new.deb")
         self.assertNotEqual(self.show("MainPID"), before)
         self.assertEqual(self.out("mosquitto_sub -t kept -C 1 -W 20"), "treasure")
         self.assertEqual(self.out(f"mosquitto_sub -c -i away -q 1 -t for/away -C 1 -W {WAIT}"), "waiting")
