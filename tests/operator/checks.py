@@ -9,6 +9,7 @@ from facts import matches
 from ledger import Ledger
 
 ADMITTED = "connect"
+NAMED_CLIENTS_MAX = 50      # in a row of a dry run
 Rights = frozenset[str]     # what is allowed, such as "connect" and "publish p/a"; empty: the login is refused
 Tables = Mapping[str, Mapping[str, list[str]]]      # node -> table -> rows
 
@@ -130,13 +131,22 @@ def _is_about(row: Mapping[str, Any], right: str) -> bool:
     return row["action"] == action and matches(row["name"], f"{area}/{'in' if action == 'subscribe' else 'out'}")
 
 
+def _names(row: Mapping[str, Any], client: str) -> bool:
+    return client in row.get("clients", ())
+
+
+def _may_count(row: Mapping[str, Any], client: str) -> bool:
+    """A row names only its first clients."""
+    return _names(row, client) or len(row.get("clients", ())) == NAMED_CLIENTS_MAX < row["count"]
+
+
 def _rights_were_foretold(client: str, verb: str, rows: list[Mapping[str, Any]], changed: Rights, areas: Collection[str],
                           known: tuple[str, ...]) -> Iterator[Finding]:
     """A row with a wider filter, such as #, is about the topics that no narrower entry names. So it need not apply to any area."""
     for right in sorted(changed):
         if right.startswith(known) and not any(_is_about(row, right) for row in rows):
             yield Finding(8, f"{client} {verb} {right}, and the dry run has not said so")
-    for row in rows:
+    for row in (row for row in rows if _names(row, client)):
         if (row["kind"] == "topics_lost" or row["name"].startswith(tuple(areas))) and not any(_is_about(row, right) for right in changed):
             yield Finding(8, f"the dry run has said of {client}, wrongly: {row['text']}")
 
@@ -144,11 +154,12 @@ def _rights_were_foretold(client: str, verb: str, rows: list[Mapping[str, Any]],
 def client_was_foretold(dry_run: Mapping[str, Any], client: Outcome, areas: Collection[str]) -> Iterator[Finding]:
     """What the dry run says has to happen. What happens has to be said, unless the dry run says that it does not know."""
     def rows(*kinds: str) -> list[Mapping[str, Any]]:
-        return [row for row in (*dry_run["cost"], *dry_run.get("unknown", ())) if row["kind"] in kinds and client.name in row.get("clients", ())]
+        return [row for row in (*dry_run["cost"], *dry_run.get("unknown", ())) if row["kind"] in kinds and _may_count(row, client.name)]
     is_known = not rows("login_unknown", "rights_unknown")
     facts = {"disconnected": client.is_disconnected, **({} if client.after is None else {"refused": not client.after})}
     for word, has_happened in facts.items():
-        if bool(rows(f"clients_{word}")) != has_happened and (is_known or not has_happened):
+        found = rows(f"clients_{word}")
+        if (is_known and not found) if has_happened else any(_names(row, client.name) for row in found):
             yield Finding(8, f"{client.name} is {'' if has_happened else 'not '}{word}, unlike in the dry run")
     # A session's leader judges its subscriptions.
     lacks_leader = client.is_persistent and any(row["kind"] == "sessions_unknown" for row in dry_run.get("unknown", ()))

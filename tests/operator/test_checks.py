@@ -103,6 +103,10 @@ class Checks(unittest.TestCase):
             self.passes(judged(outcome, kind))
             self.finds(judged(outcome), 8, "dry run")
             self.finds(judged(Outcome("c", MORE, MORE, False), kind, "login_unknown"), 8, "dry run")
+        for count, findings in ((50, 1), (51, 0)):
+            row = {"kind": "topics_gained", "name": "a/#", "action": "publish", "clients": [f"d{i}" for i in range(50)], "count": count}
+            self.assertEqual(len(list(checks.client_was_foretold({"cost": [row]}, Outcome("c", LITTLE, MORE, False), ["a"]))), findings)
+            self.passes(checks.client_was_foretold({"cost": [row]}, Outcome("c", MORE, MORE, False), ["a"]))
         handed_over = Outcome("c", frozenset({"connect"}), MORE, False, True)
         self.finds(checks.client_was_foretold({"cost": [], "unknown": [{"kind": "sessions_unknown"}]}, handed_over, ["a"]), 8, "gains publish")
         self.assertEqual(len(list(checks.client_was_foretold({"cost": [], "not_counted": ["n3"]}, handed_over, ["a"]))), 2)
