@@ -137,6 +137,7 @@ covey_library(NAME node_core SOURCES
   partition/parts.c
   partition/lead_check.c
   partition/message.c
+  partition/noted_leads.c
   partition/stream/blob_receiver.c
   partition/stream/blob_sender.c
   partition/stream/evict.c

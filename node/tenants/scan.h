@@ -7,8 +7,8 @@
 
 #include "node/admin/api_call.h"
 #include "node/admin/kit/retained_walk.h"
-#include "node/core/partition/conf.h"
 #include "node/core/partition/mirror/copies.h"
+#include "node/core/partition/noted_leads.h"
 #include "node/tenants/counts.h"
 #include "node/users/undo_log.h"
 
@@ -21,12 +21,10 @@ struct tenant_scan {
     struct bytes tenant; /* p NULL: all tenants */
     bool skips_retained;
 
-    json_t *rows;      /* see counts.h */
-    bool has_copies;   /* it has deleted copies of delayed messages, which no count shows */
-    bool is_unsettled; /* a client may still add data, or some data was out of reach */
-    /* A bit for each partition of the cluster, and for each one that this node has led throughout the scan.
-     */
-    uint64_t partitions, partitions_led;
+    json_t *rows;            /* see counts.h */
+    bool has_copies;         /* it has deleted copies of delayed messages, which no count shows */
+    bool is_unsettled;       /* a client may still add data, or some data was out of reach */
+    uint64_t partitions_led; /* a bit for each one that this node has led throughout the scan */
 
     uint32_t stage;
     struct scan_place { /* each stage begins with zeros */
@@ -35,11 +33,8 @@ struct tenant_scan {
         struct retained_walk walk;
         struct copies_place copies;
     } at;
-    struct scan_lead {
-        struct leadership lead;
-        uint32_t shard;
-        uint64_t batch; /* the one that completes the deletions */
-    } leads[PARTITIONS_MAX];
+    struct noted_leads leads;
+    uint64_t last_batches[PARTITIONS_MAX]; /* the batch that completes each partition's deletions */
     struct device_change change;
     struct undo_erasure erasure;
 };

@@ -33,8 +33,9 @@ static json_t *scan_answer_new(const struct tenant_scan *s)
             json_push(listeners, json_of_str(node->listeners[i].listener));
     return json_pack("{sO* sb sb sI sI so}", "row",
                      json_object_getn(s->rows, (const char *)s->tenant.p, s->tenant.n), "has_copies",
-                     s->has_copies, "is_unsettled", s->is_unsettled, "partitions", (json_int_t)s->partitions,
-                     "partitions_led", (json_int_t)s->partitions_led, "other_logins", listeners);
+                     s->has_copies, "is_unsettled", s->is_unsettled, "partitions",
+                     (json_int_t)s->leads.partitions, "partitions_led", (json_int_t)s->partitions_led,
+                     "other_logins", listeners);
 }
 
 static bool served_scan_step(struct api_call *c)

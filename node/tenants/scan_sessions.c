@@ -100,20 +100,8 @@ bool scan_store_await(struct tenant_scan *s)
 
 bool scan_leads_note(struct tenant_scan *s, struct shard *sh)
 {
-    const struct partitions *all = sh->partitions;
-    for (uint32_t i = 0; all && !all->outage.has_no_groups && i < sh->node->conf.partitions.count; i++) {
-        s->partitions |= 1ull << i;
-        if (all->led[i])
-            s->leads[i] = (struct scan_lead){.lead = all->led[i]->lead, .shard = sh->number};
-    }
+    noted_leads_add(&s->leads, sh);
     return false;
-}
-
-/* Returns NULL unless the shard has led the partition since the scan began. */
-static struct partition *scan_partition(const struct tenant_scan *s, const struct shard *sh, uint32_t number)
-{
-    const struct scan_lead *l = &s->leads[number];
-    return l->lead.epoch && l->shard == sh->number ? partition_led(sh->partitions, &l->lead) : NULL;
 }
 
 static bool copy_is_covered(void *scan, const struct shard *sh, struct bytes topic)
@@ -128,7 +116,7 @@ static bool copy_is_covered(void *scan, const struct shard *sh, struct bytes top
 bool scan_mirrors(struct tenant_scan *s, struct shard *sh)
 {
     for (; s->at.inner < PARTITIONS_MAX; s->at.inner++) {
-        struct partition *p = scan_partition(s, sh, s->at.inner);
+        struct partition *p = noted_leads_kept(&s->leads, sh, s->at.inner);
         const enum err e = p ? copies_delayed_delete(p, &s->at.copies, copy_is_covered, s) : ERR_NOTFOUND;
         if (e == OK)
             return true;
@@ -142,15 +130,15 @@ bool scan_mirrors(struct tenant_scan *s, struct shard *sh)
 bool scan_leads_confirm(struct tenant_scan *s, struct shard *sh)
 {
     for (uint32_t i = 0; i < PARTITIONS_MAX; i++) {
-        struct partition *p = scan_partition(s, sh, i);
+        struct partition *p = noted_leads_kept(&s->leads, sh, i);
         if (!p)
             continue;
-        if (s->purpose == SCAN_DELETE && !s->leads[i].batch) {
-            s->leads[i].batch = p->batches_sealed + 1;
+        if (s->purpose == SCAN_DELETE && !s->last_batches[i]) {
+            s->last_batches[i] = p->batches_sealed + 1;
             p->must_commit = true;
             p->persist.urgent = 1;
         }
-        if (p->batches_stored >= s->leads[i].batch)
+        if (p->batches_stored >= s->last_batches[i])
             s->partitions_led |= 1ull << i;
         else
             s->call->step_pause_ms = SCAN_COMMIT_POLL_MS;

@@ -10,7 +10,7 @@
 #include "node/core/clock/own_time.h"
 #include "node/core/history/reader.h"
 #include "node/core/mount.h"
-#include "node/core/partition/state.h"
+#include "node/core/partition/noted_leads.h"
 #include "node/core/retain/delayed_topic.h"
 #include "node/core/session/session_tenant.h"
 #include "node/rights/identity.h"
@@ -36,7 +36,7 @@ struct census {
     uint32_t cache_at, cache_n;
     struct gate_slot *publishes; /* copies of cached verdicts, by identity */
     uint32_t publishes_n, publishes_cap;
-    struct leadership leads[PARTITIONS_MAX]; /* before the walk; epoch 0: none */
+    struct noted_leads leads;
 };
 
 struct known_client {
@@ -347,22 +347,17 @@ static void slice_judge(struct shard *sh, void *census)
 static void leads_note(struct shard *sh, void *census)
 {
     struct census *w = census;
-    const struct partitions *all = sh->partitions;
-    for (uint32_t i = 0; all && !all->outage.has_no_groups && i < sh->node->conf.partitions.count; i++) {
-        w->trial->partitions |= 1ull << i;
-        if (all->led[i])
-            w->leads[i] = all->led[i]->lead;
-    }
+    noted_leads_add(&w->leads, sh);
 }
 
 static void leads_confirm(struct shard *sh, void *census)
 {
     struct census *w = census;
-    const struct partitions *all = sh->partitions;
-    for (uint32_t i = 0; all && i < PARTITIONS_MAX; i++) {
-        if (w->leads[i].epoch && partition_led(all, &w->leads[i]))
+    w->trial->partitions |= w->leads.partitions;
+    for (uint32_t i = 0; i < PARTITIONS_MAX; i++) {
+        if (noted_leads_kept(&w->leads, sh, i))
             w->trial->partitions_led |= 1ull << i;
-        else if (w->leads[i].epoch || all->led[i])
+        if (noted_leads_have_moved(&w->leads, sh, i))
             w->trial->partitions_moved |= 1ull << i;
     }
 }
