@@ -148,7 +148,9 @@ class Trials(CostCase):
         with socket.socket(socket.AF_UNIX) as waiting:       # the node stops while this dry run waits for leaders
             waiting.connect(nodes[0].ctl_socket())
             waiting.sendall(b"config\0set\0mqtt.max_inflight\0" + b"7\0--dry-run\0\0")
+            self.assertEqual(waiting.recv(3, socket.MSG_WAITALL), b"00\n")       # the command has begun
             nodes[0].ask("status")
+            self.assertRaises(BlockingIOError, waiting.recv, 1, socket.MSG_DONTWAIT)
             self.assertEqual(nodes[0].stop(), 0)
 
     def test_an_import_names_what_it_brings_back(self) -> None:

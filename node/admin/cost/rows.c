@@ -202,7 +202,7 @@ static json_t *row_text(enum row_kind kind, const char *name, const char *detail
         return json_sprintf("clients of %s whose topics depend on a server, or are too many to try: %lld",
                             name, n);
     case ROW_SESSIONS_UNKNOWN:
-        return json_sprintf("partitions whose sessions are not counted, as no leader has answered: %lld", n);
+        return json_sprintf("partitions without a steady leader, whose sessions may be miscounted: %lld", n);
     default:
         return NULL;
     }

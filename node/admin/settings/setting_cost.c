@@ -109,8 +109,8 @@ static bool part_end(struct setting_cost *cost)
     if (--cost->waiting)
         return false;
     const struct api *api = cost->api;
-    const uint64_t missing = cost->partitions & ~cost->partitions_led;
-    if (json_array_size(cost->too_old) || !(missing || cost->partitions_moved))
+    const uint64_t unsure = (cost->partitions & ~cost->partitions_led) | cost->partitions_moved;
+    if (json_array_size(cost->too_old) || !unsure)
         return true;
     if (api->peers && !api->is_stopping && presence_expects_leader(api->env, cost->since_ms)) {
         cost->waiting = 1;
@@ -119,7 +119,7 @@ static bool part_end(struct setting_cost *cost)
     }
     trial_rows_add(&cost->rows,
                    (struct row_key){.kind = ROW_SESSIONS_UNKNOWN, .name = bytes_str("partitions")},
-                   (uint64_t)__builtin_popcountll(missing));
+                   (uint64_t)__builtin_popcountll(unsure));
     return true;
 }
 
