@@ -151,6 +151,12 @@ def _rights_were_foretold(client: str, verb: str, rows: list[Mapping[str, Any]],
             yield Finding(8, f"the dry run has said of {client}, wrongly: {row['text']}")
 
 
+def _judged_actions(dry_run: Mapping[str, Any], client: Outcome) -> tuple[str, ...]:
+    """A session's leader judges its subscriptions. Only a node that gave no counts excuses a partition without a leader."""
+    lacks_leader = dry_run.get("not_counted") and any(row["kind"] == "sessions_unknown" for row in dry_run.get("unknown", ()))
+    return ("publish",) if client.is_persistent and lacks_leader else ("publish", "subscribe")
+
+
 def client_was_foretold(dry_run: Mapping[str, Any], client: Outcome, areas: Collection[str]) -> Iterator[Finding]:
     """What the dry run says has to happen. What happens has to be said, unless the dry run says that it does not know."""
     def rows(*kinds: str) -> list[Mapping[str, Any]]:
@@ -161,9 +167,7 @@ def client_was_foretold(dry_run: Mapping[str, Any], client: Outcome, areas: Coll
         found = rows(f"clients_{word}")
         if (is_known and not found) if has_happened else any(_names(row, client.name) for row in found):
             yield Finding(8, f"{client.name} is {'' if has_happened else 'not '}{word}, unlike in the dry run")
-    # A session's leader judges its subscriptions.
-    lacks_leader = client.is_persistent and any(row["kind"] == "sessions_unknown" for row in dry_run.get("unknown", ()))
-    known = () if not is_known else ("publish",) if lacks_leader else ("publish", "subscribe")
+    known = _judged_actions(dry_run, client) if is_known else ()
     if client.after:
         yield from _rights_were_foretold(client.name, "loses", rows("topics_lost", "rights_lost"), client.before - client.after, areas, known)
         yield from _rights_were_foretold(client.name, "gains", rows("topics_gained"), client.after - client.before, areas, known)

@@ -108,8 +108,10 @@ class Checks(unittest.TestCase):
             self.assertEqual(len(list(checks.client_was_foretold({"cost": [row]}, Outcome("c", LITTLE, MORE, False), ["a"]))), findings)
             self.passes(checks.client_was_foretold({"cost": [row]}, Outcome("c", MORE, MORE, False), ["a"]))
         handed_over = Outcome("c", frozenset({"connect"}), MORE, False, True)
-        self.finds(checks.client_was_foretold({"cost": [], "unknown": [{"kind": "sessions_unknown"}]}, handed_over, ["a"]), 8, "gains publish")
-        self.assertEqual(len(list(checks.client_was_foretold({"cost": [], "not_counted": ["n3"]}, handed_over, ["a"]))), 2)
+        no_leader, no_node = {"cost": [], "unknown": [{"kind": "sessions_unknown"}]}, {"cost": [], "not_counted": ["n3"]}
+        self.finds(checks.client_was_foretold(no_leader | no_node, handed_over, ["a"]), 8, "gains publish")
+        for dry_run, findings in ((no_leader | no_node, 1), (no_leader, 2), (no_node, 2)):
+            self.assertEqual(len(list(checks.client_was_foretold(dry_run, handed_over, ["a"]))), findings)
         opens = {"cost": [{"name": "lab", "stranger": "anonymous"}]}
         self.passes(checks.strangers_were_foretold(opens, ["lab"], ["lab"]))
         self.finds(checks.strangers_were_foretold(opens, ["lab"], []), 8, "admits no strangers")
