@@ -8,7 +8,7 @@ import random
 import re
 import threading
 import time
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from dataclasses import dataclass
 
 import deployment
@@ -55,6 +55,10 @@ def faults_of(seed: int) -> Iterator[Step]:
         for kind in dice.sample(list(FAULTS), len(FAULTS)):
             nodes = tuple(dice.sample(*FAULTS[kind]))
             yield Step(0, kind, nodes, tuple(dice.uniform(*FAULT_SECONDS) for _ in (nodes if kind == "rolling" else nodes[:1])))
+
+
+def suits_load(kind: str) -> bool:
+    return not plan.KINDS[kind].limits_all_clients
 
 
 async def until(problems: Callable[[], Awaitable[list[str]]], seconds: float) -> list[str]:
@@ -119,7 +123,14 @@ class Soak:
         await self.require(unbridged, START_SECONDS_MAX)
         for publisher in self.publishers:
             publisher.start()
+        if self.options.seconds >= growth.JUDGED_SECONDS_MIN:
+            await self.warm_up()
         self.started_at = time.monotonic()
+
+    async def warm_up(self) -> None:
+        """A node allocates a feature's tables at its first use. Spread over the run, these first uses would look like a leak."""
+        self.say("each kind of step runs once before the samples begin")
+        await self.operate(plan.Step(kind, "calm", self.options.seed) for kind in sorted(plan.KINDS) if suits_load(kind))
 
     async def sample_node(self, node: Node) -> None:
         if not node.process or node.is_ending:
@@ -162,15 +173,15 @@ class Soak:
         await asyncio.sleep(seconds)
         await asyncio.to_thread(self.operator.database.start)
 
-    async def operate(self, changes: Iterator[plan.Step]) -> None:
+    async def operate(self, changes: Iterable[plan.Step]) -> None:
         await self.operator.recover()
-        for change in itertools.islice(changes, STEPS_PER_FAULT):
+        for change in changes:
             self.say(f"step {change}")
             await self.operator.take(change)
             self.ledger.count("steps")
 
     async def inject_faults(self) -> None:
-        changes = (step for step in plan.endless(self.options.seed) if not plan.KINDS[step.kind].limits_all_clients)
+        changes = (step for step in plan.endless(self.options.seed) if suits_load(step.kind))
         faults = Faults(self.world, lambda _kind, _nodes, is_over, text: None if is_over else self.say(text))
         for step in faults_of(self.options.seed):
             await asyncio.sleep(min(self.options.fault_interval, self.options.seconds - self.now()))
@@ -182,7 +193,7 @@ class Soak:
             await self.require(self.unhealthy, REPAIR_SECONDS_MAX)
             await self.back_up(self.world.node(step.nodes[0]))
             self.say(f"repaired and backed up; {self.ledger.acknowledged.total()} messages so far")
-            await self.operate(changes)
+            await self.operate(itertools.islice(changes, STEPS_PER_FAULT))
 
     async def settle(self) -> None:
         async def outstanding() -> list[str]:
