@@ -12,6 +12,7 @@
  * sends all clients away at once. */
 
 enum { DRAIN_MS = 100, HOLD_CLIENTS = 1000 /* that a shard closes in one step */ };
+enum { HANDOVER_WAIT_MS = 5000 }; /* enough for a handover that fails, and the election after it */
 
 /* Somebody who takes over: not draining itself. */
 static struct peer *target_pick(struct mesh *m)
@@ -44,6 +45,7 @@ static void step_send(struct mesh *m, uint32_t shard, const struct peer *target,
     d->shard = shard;
     d->done = on_step_done;
     d->clients = clients;
+    d->awaits_handover = !m->hold_until_ms && m->now_ms < m->drain_begun_ms + HANDOVER_WAIT_MS;
     snprintf(d->reference, sizeof d->reference, "%s", target ? target->mqtt_address : "");
     at->is_busy = true;
     mesh_call(m, shard, drain_step, free, d);
@@ -121,8 +123,10 @@ void drain_tick(struct mesh *m)
 uint32_t mesh_drain(struct mesh *m, uint32_t clients_per_s, uint32_t delay_ms)
 {
     bool is_draining = clients_per_s > 0;
-    if (!m->drain_per_s)
+    if (!m->drain_per_s) {
+        m->drain_begun_ms = m->now_ms;
         m->drain_ms = m->now_ms + delay_ms;
+    }
     if (is_draining != (m->drain_per_s > 0))
         LOG(m->conf.log, LOG_NOTICE, "cluster drain %s clients_per_s=%u", is_draining ? "begins" : "ends",
             clients_per_s);

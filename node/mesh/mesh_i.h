@@ -197,7 +197,7 @@ struct mesh {
     uint32_t drain_per_s;
     uint32_t drain_credit; /* thousandths of a client that may be moved */
     uint32_t drain_next;   /* shard that the next one comes from */
-    uint64_t drain_ms;
+    uint64_t drain_begun_ms, drain_ms;
     uint64_t hold_until_ms; /* of mesh_hold(); 0: the node is not held */
     struct draining {
         uint32_t left; /* connections and sessions that are still here; UINT32_MAX: not known */

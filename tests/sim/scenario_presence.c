@@ -403,6 +403,46 @@ static void a_will_follows_qos_2(struct stage *s)
     }
 }
 
+/* ---- drains ---- */
+
+/* Drains HOME, which may take ms. Each device moves as soon as it is sent away. */
+static void fleet_drain(struct fleet *f, uint64_t ms)
+{
+    struct stage *s = f->stage;
+    uint32_t moved = 0;
+    mesh_drain(s->world->nodes[HOME].mesh, 100, 0);
+    for (const uint64_t end = world_now_ms(s->world) + ms; moved < DEVICES && world_now_ms(s->world) < end;) {
+        stage_turn(s);
+        for (struct device *d = f->devices; d < f->devices + DEVICES; d++) {
+            if (d->is_on || d->at_home->pipe)
+                continue;
+            announce(d->moved, moved++ % 2);
+            d->is_on = true;
+        }
+    }
+    if (moved < DEVICES)
+        stage_fail(s, "the drain has moved only %u devices", moved);
+    mesh_drain(s->world->nodes[HOME].mesh, 0, 0);
+}
+
+static void presence_after_a_drain_with_a_slow_handover(struct stage *s)
+{
+    struct fleet f;
+    fleet_init(&f, s);
+    world_hold_raft(s->world, HOME, ms_between(s, 400, 1500));
+    replicas_stop(&s->world->nodes[HOME]);
+    fleet_drain(&f, 4000);
+    fleet_judge_undisturbed(&f);
+}
+
+static void a_drain_goes_on_without_a_handover(struct stage *s)
+{
+    struct fleet f;
+    fleet_init(&f, s);
+    fleet_drain(&f, 7000);
+    fleet_judge_undisturbed(&f);
+}
+
 static const struct scenario scenarios[] = {
     {"presence_after_a_short_stall", presence_after_a_short_stall, 3},
     {"presence_after_a_long_stall", presence_after_a_long_stall, 3},
@@ -419,6 +459,8 @@ static const struct scenario scenarios[] = {
     {"presence_after_a_cut_with_open_sockets", presence_after_a_cut_with_open_sockets, 3},
     {"presence_after_a_clean_start_without_a_leader", presence_after_a_clean_start_without_a_leader, 3},
     {"a_stalled_node_gets_the_wills_it_missed", a_stalled_node_gets_the_wills_it_missed, 3},
+    {"presence_after_a_drain_with_a_slow_handover", presence_after_a_drain_with_a_slow_handover, 3},
+    {"a_drain_goes_on_without_a_handover", a_drain_goes_on_without_a_handover, 3},
     {"a_node_alone_publishes_wills", a_node_alone_publishes_wills, 3},
     {"a_will_follows_qos_2", a_will_follows_qos_2, 1},
 };

@@ -2,6 +2,7 @@
 #include "node/core/roam/drain.h"
 
 #include "node/core/conn.h"
+#include "node/core/partition/message.h"
 #include "node/core/partition/mirror/mirror.h"
 #include "node/core/partition/state.h"
 #include "node/core/shard_i.h"
@@ -17,6 +18,18 @@ static uint32_t edges_count(const struct shard *sh)
 static bool has_only_copies(const struct shard *sh)
 {
     return sh->partitions && (sh->partitions->local.bytes || mirror_is_behind(sh));
+}
+
+/* A will that waits for a partition's next leader comes late, and its notice closes the client's new
+ * connection (notice.h). */
+static bool is_handed_over(const struct shard *sh)
+{
+    for (uint32_t i = 0; sh->partitions && i < PARTITIONS_MAX; i++) {
+        const uint32_t link = leader_link(sh, i);
+        if (sh->partitions->leaders[i].lead.epoch && (link == LINK_SELF || link == LINKS))
+            return false;
+    }
+    return true;
 }
 
 /* Returns the connection if it is that of a client of this node, and else NULL. */
@@ -45,6 +58,8 @@ static bool conns_move(struct shard *sh, const struct drain_step *d)
 void drain_step(struct shard *sh, void *arg)
 {
     struct drain_step *d = arg;
+    if (d->awaits_handover && !is_handed_over(sh))
+        d->clients = 0;
     const bool had_clients = conns_move(sh, d);
     d->left = (peers_is_held(&sh->node->peers) ? had_clients : sh->sessions.n) + edges_count(sh) +
               has_only_copies(sh);

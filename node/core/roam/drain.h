@@ -18,7 +18,8 @@ enum { DRAIN_REFERENCE_MAX = 256 };
  * which owns it then. */
 struct drain_step {
     uint32_t shard;
-    uint32_t clients; /* at most so many */
+    uint32_t clients;     /* at most so many */
+    bool awaits_handover; /* no client goes before other nodes lead all partitions */
     char reference[DRAIN_REFERENCE_MAX];
     void (*done)(struct mesh *m, void *step);
     uint32_t left; /* out: connections and sessions that are still here, plus 1 for data without a copy */
