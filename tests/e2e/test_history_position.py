@@ -5,12 +5,13 @@ import pathlib
 import subprocess
 
 import test_history_readers
+import wire
 from cluster import Cluster
 from harness import HERE, Node, Raw, scratch, until
 from observers import Output
 from partitions import STORED, admitted, local_sessions
 from programs import released
-from test_history_readers import ALL, DEFINED, payloads
+from test_history_readers import ALL, DEFINED, payloads, take
 from test_howto_cluster import blocks
 
 RELEASE_0_4_0 = "42e3c245"
@@ -94,6 +95,37 @@ class TestPosition(test_history_readers.ReaderCase):
         self.ok(edge, "ctl", "backup", backup)
         self.ok(restored, "restore", backup)
         self.assert_reads(self.example(restored.start()), range(50, 55))
+
+    def test_a_position_of_a_local_session_replaces_the_replicated_reader(self) -> None:
+        nodes: Cluster = self.cluster(3, {**DEFINED, "node.workers": 4, "cluster.without_majority": "serve"}, disk=self.quiet_disk())
+        self.publisher(nodes[0])
+        self.record(nodes[0], range(2))
+        first, second = (f"$history/@{position}/t/#" for position, _, _ in take(self.reader(nodes[0]), 2))
+        other = first.replace("#", "a")
+        # The client id, and its readers: before the outage, in the local session, and after the import.
+        cases = [("all", [ALL], [first], [first]), ("earlier", [first], [second], [second]), ("later", [second], [first], [second]),
+                 ("other", [other], [second], [other, second]), ("both", [first], [second, ALL], [second, ALL])]
+
+        def subscribe(wanted: dict[str, list[str]]) -> None:
+            """All at once, because a SUBACK takes seconds without a quorum."""
+            clients = [self.resumed(nodes[0], client_id) for client_id in wanted]
+            for client, filters in zip(clients, wanted.values()):
+                self.assertFalse(client.connack.session_present)
+                client.send(wire.subscribe(1, [(subscribed, 1) for subscribed in filters]))
+            for client in clients:
+                self.assertEqual(set(client.wait(wire.SUBACK).reasons), {1})
+                client.disconnect()
+        subscribe({client_id: before for client_id, before, _, _ in cases})
+        for i in (1, 2):
+            nodes[i].kill()
+        until(lambda: "local sessions begin" in nodes[0].log(), 90, nodes.log)
+        subscribe({client_id: local for client_id, _, local, _ in cases})
+        nodes.start([1, 2])
+        until(lambda: local_sessions(nodes[0]) == 0, 90, nodes.log)
+        for client_id, _, _, after in cases:
+            client = self.resumed(nodes[1], client_id)
+            had = [f for f in (other, first, second, ALL) if client.unsubscribe(f).reasons == [0]]
+            self.assertEqual(had, after, client_id)
 
     def test_an_upgraded_cluster_keeps_ordinary_subscriptions_and_judges_readers_by_their_topics(self) -> None:
         acl = pathlib.Path(scratch(), "acl")

@@ -21,6 +21,11 @@ struct history_from {
     uint64_t since_ms; /* with a position: messages with an earlier time are left out */
 };
 
+static inline bool history_from_is_absolute(struct history_from from)
+{
+    return from.kind == HISTORY_FROM_POSITION || from.kind == HISTORY_FROM_TIME;
+}
+
 /* Returns NULL, or a constant sentence that says why the text is no FROM. */
 const char *history_from_parse(struct bytes text, struct history_from *out);
 

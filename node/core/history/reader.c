@@ -49,6 +49,13 @@ struct history_reader *history_reader_by_number(const struct session *s, uint32_
     return r;
 }
 
+struct history_from history_reader_from(const struct history_reader *r)
+{
+    struct history_from from;
+    const char *fault = history_from_parse(reader_filter_split(r->subscribed).from, &from);
+    return fault ? (struct history_from){.kind = HISTORY_FROM_ALL} : from;
+}
+
 /* The pointer to r in its session's list, or with NULL the end of that list. */
 static struct history_reader **reader_place(const struct session *s, const struct history_reader *r)
 {

@@ -74,6 +74,8 @@ uint64_t history_readers_position(const struct session *s);
 /* NULL: the session has no reader with this filter. */
 struct history_reader *history_reader_find(const struct session *s, struct bytes subscribed);
 struct history_reader *history_reader_by_number(const struct session *s, uint32_t number);
+/* The FROM that the client has subscribed with. */
+struct history_from history_reader_from(const struct history_reader *r);
 /* Makes a reader without a connection. `filter` is the inner filter with its mountpoint. */
 struct history_reader *history_reader_new(struct session *s, struct bytes subscribed, struct bytes filter);
 void history_reader_move_last(struct history_reader *r);

@@ -81,10 +81,9 @@ static const char *reader_admit(struct session *s, const struct reader_wish *w, 
  * The same text stands for another filter after a change of the mountpoint. */
 static struct history_reader *replaced_find(const struct session *s, const struct reader_wish *w)
 {
-    const bool is_absolute = w->from.kind == HISTORY_FROM_POSITION || w->from.kind == HISTORY_FROM_TIME;
     struct history_reader *r = history_readers_of(s);
     while (r && !bytes_eq(r->subscribed, w->subscribed) &&
-           !(r->is_persistent && is_absolute && bytes_eq(r->query.filter, w->filter)))
+           !(r->is_persistent && history_from_is_absolute(w->from) && bytes_eq(r->query.filter, w->filter)))
         r = r->next;
     return r;
 }
@@ -106,6 +105,16 @@ static void reader_inherit(struct history_reader *r, struct history_reader *old)
     buffer_fini(&r->unacked.all);
     r->unacked = old->unacked;
     memset(&old->unacked, 0, sizeof old->unacked);
+}
+
+/* Ends the readers that r replaces. r is the newest of its session. */
+static void replaced_end(struct history_reader *r, const struct reader_wish *w)
+{
+    for (struct history_reader *old; (old = replaced_find(r->session, w)) != r;) {
+        if (reader_has_begun(old, w))
+            reader_inherit(r, old);
+        history_reader_end(old);
+    }
 }
 
 /* Returns a FROM that means the same at any later time. */
@@ -135,11 +144,7 @@ static struct history_reader *reader_begin(struct session *s, const struct reade
     r->is_persistent = session_is_persistent(s);
     r->queued.from = from_fix(s->shard, w->from);
     r->queued.last_match = w->from.kind == HISTORY_FROM_POSITION ? w->from.value : 0;
-    for (struct history_reader *old; (old = replaced_find(s, w)) != r;) {
-        if (reader_has_begun(old, w))
-            reader_inherit(r, old);
-        history_reader_end(old);
-    }
+    replaced_end(r, w);
     if (b) {
         r->suback.packet = b;
         r->suback.index = b->n;
@@ -188,6 +193,36 @@ enum reason history_reader_add(struct session *s, struct bytes subscribed, const
             b->awaits_store = true;
     }
     return (enum reason)qos;
+}
+
+/* Whether the session reads this filter from a later position or time, which its client has saved since. */
+static bool wish_is_superseded(const struct session *s, const struct reader_wish *w)
+{
+    for (const struct history_reader *r = history_readers_of(s); r; r = r->next) {
+        const struct history_from from = history_reader_from(r);
+        if (bytes_eq(r->query.filter, w->filter) && from.kind == w->from.kind && from.value > w->from.value)
+            return true;
+    }
+    return false;
+}
+
+void history_reader_import(struct session *s, const struct record_sub *record)
+{
+    struct history_reader *r = history_reader_restore(s, record);
+    if (!r)
+        return;
+    struct reader_wish w = {r->subscribed, r->query.filter, history_reader_from(r), r->name};
+    if (history_from_is_absolute(w.from)) {
+        if (wish_is_superseded(s, &w)) {
+            history_reader_free(r);
+            return;
+        }
+        w.from = r->queued.from;
+        replaced_end(r, &w);
+    }
+    history_reader_store(r);
+    if (s->conn)
+        history_reader_connect(r, r->queued.from);
 }
 
 void history_readers_hold(struct conn *c, const struct suback *b, struct pending *hold)

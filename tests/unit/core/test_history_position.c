@@ -4,6 +4,8 @@
 #include "node/core/deliver.h"
 #include "node/core/history/reader_count.h"
 #include "node/core/history/reader_run.h"
+#include "node/core/history/reader_store.h"
+#include "node/core/history/reader_subscribe.h"
 #include "tests/unit/core/history_case.h"
 
 #include <inttypes.h>
@@ -225,6 +227,29 @@ static void a_new_position_replaces_the_reader(void **state)
     assert_int_equal(history_readers_count(session()), 1);
 }
 
+static void an_imported_position_repeats_nothing_for_a_connected_client(void **state)
+{
+    char row[80];
+    (void)state;
+    subscribe("all", 1);
+    publish("t/a", "a");
+    expect_read("a", "a");
+    struct record_sub local = history_reader_record(history_readers_of(session()));
+    reconnect();
+    publish("t/a", "b");
+    expect_read("b", "b");
+    snprintf(filter, sizeof filter, "$history/@%" PRIu64 "/t/a", local.reader.from);
+    snprintf(row, sizeof row, READER_ROW_PREFIX "%s", filter);
+    local.filter = bytes_str(row);
+    history_reader_import(session(), &local);
+    pass(0);
+    publish("t/a", "c");
+    expect_read("c", "");
+    crash_with_reader();
+    come(SESSION_PRESENT);
+    expect_read("c", "c");
+}
+
 static void a_start_in_the_future_is_now(void **state)
 {
     (void)state;
@@ -376,6 +401,7 @@ int main(void)
         POSITION_TEST(a_reader_that_is_not_stored_is_refused),
         POSITION_TEST(other_topics_move_the_position_and_a_gap_is_told_until_acknowledged),
         POSITION_TEST(a_new_position_replaces_the_reader),
+        POSITION_TEST(an_imported_position_repeats_nothing_for_a_connected_client),
         POSITION_TEST(a_start_in_the_future_is_now),
         POSITION_TEST(a_reader_without_the_right_keeps_its_position),
         POSITION_TEST(a_denial_of_the_whole_filter_holds_the_position),

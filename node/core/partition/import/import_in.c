@@ -10,8 +10,7 @@
 #include "node/core/access/owner.h"
 #include "node/core/deliver.h"
 #include "node/core/history/life.h"
-#include "node/core/history/reader_run.h"
-#include "node/core/history/reader_store.h"
+#include "node/core/history/reader_subscribe.h"
 #include "node/core/history/recording.h"
 #include "node/core/partition/broadcast.h"
 #include "node/core/partition/import/import_piece.h"
@@ -153,16 +152,6 @@ static bool session_begin(struct intake *t)
     return true;
 }
 
-/* A reader that both sessions have keeps the position of the replicated one. */
-static void reader_import(struct session *s, const struct record_sub *record)
-{
-    struct history_reader *r = history_reader_restore(s, record);
-    if (r)
-        history_reader_store(r);
-    if (r && s->conn)
-        history_reader_connect(r, r->queued.from);
-}
-
 static void subscriptions_take(struct intake *t)
 {
     struct record_sub r;
@@ -173,7 +162,7 @@ static void subscriptions_take(struct intake *t)
         const struct topic_filter f = {.group = r.group, .filter = r.filter};
         struct subscription *sub = session_sub_of(t->session, &f);
         if (r.reader.history.n) {
-            reader_import(t->session, &r);
+            history_reader_import(t->session, &r);
         } else if (!sub || sub->qos < r.qos) {
             sub = sub ? sub : session_sub_add(t->session, &f);
             if (sub && t->session->conn && f.group.n)

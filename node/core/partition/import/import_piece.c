@@ -58,8 +58,11 @@ static void subscriptions_add(Covey__Tunnel__ImportPiece *m, const struct sessio
     m->subscriptions = mem_alloc((s->subs_n + history_readers_count(s) + 1) * sizeof *m->subscriptions);
     for (uint32_t i = 0; i < s->subs_n; i++)
         subscription_add(m, subscription_record(s->subs[i]));
-    for (struct history_reader *r = history_readers_of(s); r; r = r->next)
-        subscription_add(m, history_reader_record(r));
+    /* A reader from a position or a time replaces those that are imported before it, so it goes first. */
+    for (int pass = 0; pass < 2; pass++)
+        for (struct history_reader *r = history_readers_of(s); r; r = r->next)
+            if (history_from_is_absolute(history_reader_from(r)) == (pass == 0))
+                subscription_add(m, history_reader_record(r));
 }
 
 /* Only what is committed has a number that a restart keeps. */
