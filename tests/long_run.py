@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The results of the parts of `tests/run long`, stored as build/long/HASH/PART.json, and the choice of the parts that still run.
+"""The results of the parts of `tests/run long`, stored as tests/long-results/HASH/PART.json, and the choice of the parts that still run.
 
-HASH covers every file of the tree but the prose. So the long series can be spread over several runs or machines, and
-deploy/release can tell that all of them have passed with its own sources.
+HASH covers every file of the tree but the prose and the results. So the long series can be spread over several runs or clones,
+and deploy/release can tell that all of them have passed with its own sources.
 """
 import argparse
 import dataclasses
@@ -18,7 +18,8 @@ from pathlib import Path
 from conformance import sanitizers
 from tidy.tree import Tree
 
-PROSE = re.compile(r"^docs/|\.md$")
+RESULTS = "tests/long-results"
+UNHASHED = re.compile(rf"^docs/|\.md$|^{RESULTS}/")
 # These steps only build what the later stages start. They have no result.
 PREPARATIONS = ("build", "programs")
 # Any other variable COVEY_* may choose another program, fewer seeds or other settings.
@@ -52,7 +53,7 @@ def parts_of(stages: Stages) -> list[str]:
 
 def source_states(root: Path) -> dict[str, tuple[int, int, int]]:
     """The time, size and mode of each source. Unlike the hash they show a change that was undone, which a build may have seen."""
-    stats = {name: (root / name).stat() for name in Tree(str(root)).files if not PROSE.search(name)}
+    stats = {name: (root / name).stat() for name in Tree(str(root)).files if not UNHASHED.search(name)}
     return {name: (stat.st_mtime_ns, stat.st_size, stat.st_mode) for name, stat in stats.items()}
 
 
@@ -96,7 +97,7 @@ class LongRun:
         self.parts, self.prepared_parts = parts_of(stages), parts_of(stages[1:])
         self.deadline = time.monotonic() + 60 * (args.minutes or math.inf)
         self.states = source_states(self.root)
-        self.folder = self.root / "build" / "long" / source_hash(self.root, sorted(self.states))
+        self.folder = self.root / RESULTS / source_hash(self.root, sorted(self.states))
         self.is_whole = args.parts == ["long"] and not deviations(args)
         self.why_not_stored = deviations(args) and f"the run has {deviations(args)}"
 

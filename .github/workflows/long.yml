@@ -35,11 +35,12 @@ jobs:
         with:
           fetch-depth: 0 # the tests of upgrades build earlier releases
           persist-credentials: false
+      - run: rm -rf tests/long-results # the artifact has only this job's result
       - run: .github/debian tests/run ${{ matrix.part }}
       - uses: actions/upload-artifact@v4
         with:
           name: long-${{ strategy.job-index }}
-          path: build/long
+          path: tests/long-results
           if-no-files-found: error
           overwrite: true
       - uses: actions/upload-artifact@v4

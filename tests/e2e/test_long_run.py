@@ -54,7 +54,7 @@ class LongRun(unittest.TestCase):
         return {log.stem for log in self.root.glob("build/test-logs/*.log") if not log.stem.startswith("build-")}
 
     def stored(self, part: str = "*") -> list[Path]:
-        return list(self.root.glob(f"build/long/*/{part}.json"))
+        return list(self.root.glob(f"{long_run.RESULTS}/*/{part}.json"))
 
     def release(self, option: str = "") -> str:
         return self.sh(f"git add -A && git commit -qm change --allow-empty && COVEY_RELEASE_URL=https://example.com deploy/release {option}", 1)
@@ -79,6 +79,10 @@ class LongRun(unittest.TestCase):
             self.sh(change)
             self.assertRegex(self.release(), r"\n0 of \d+ parts.*\n.*tests/run long --resume", change)
             self.sh("git reset --hard HEAD~")
+
+    def test_a_new_clone_goes_on_from_the_committed_results(self) -> None:
+        self.sh("tests/run kills && git add -A && git commit -qm results && git clone -q . build/clone")
+        self.assertRegex(self.sh("build/clone/tests/run long --status", 3), r"(?s)\nkills +passed.*\n1 of ")
 
     def test_minutes_leave_out_what_would_end_too_late(self) -> None:
         self.assertEqual(self.started("tests/run long --minutes 1e-9", 3), set())
