@@ -157,6 +157,8 @@ static bool frame_take(struct multiraft *m, struct peer *p, const RaftFrame *fra
         m->contact_generation = m->record.generation;
     if (frame->is_receiving)
         link_on_busy(m, p);
+    if (frame->is_suspended)
+        peer_on_gone(m, p);
     if (frame->status && !peer_status_receive(m, p, frame->status))
         return false;
     for (size_t i = 0; i < frame->n_messages && m->fault == OK; i++)

@@ -82,10 +82,8 @@ void multiraft_on_link(struct multiraft *m, uint64_t member, bool is_up, uint64_
     p->fill.due_ms = now_ms; /* a piece or its answer may be lost with the link */
     buffer_reset(&p->out);
     memset(p->sent, 0, sizeof p->sent);
-    for (struct group *g = m->groups; g < m->groups + m->conf.groups; g++) {
-        if (!is_up && g->consensus)
-            consensus_on_disconnect(g->consensus, p->disk.id);
-    }
+    if (!is_up)
+        peer_on_gone(m, p);
 }
 
 /* ---- phases ---- */
@@ -150,6 +148,7 @@ static void fault_handle(struct multiraft *m)
     store_batch_reset(&m->pending);
     m->status_hold_until = m->founding_since_ms = 0;
     m->resume_ms = m->now_ms + RESUME_PAUSE_MS;
+    m->is_suspension_untold = m->phase == PHASE_RUNNING;
     m->phase = m->fault == ERR_CORRUPT ? PHASE_SET_ASIDE : PHASE_SUSPENDED;
     m->fault = OK;
     if (m->phase == PHASE_SET_ASIDE)
@@ -387,6 +386,9 @@ void multiraft_flush(struct multiraft *m, uint64_t now_ms)
         if (m->is_status_changed)
             own_status_refresh(m);
         outbox_flush(m);
+    } else if (m->phase == PHASE_SUSPENDED && m->is_suspension_untold) {
+        m->is_suspension_untold = false;
+        outbox_tell_suspension(m);
     }
     multiraft_read_end(m);
 }

@@ -77,6 +77,7 @@ static void frame_send(struct multiraft *m, struct peer *p, bool has_status)
     head.to_boots = p->disk.earlier_boots;
     head.n_to_boots = p->disk.is_stale ? EARLIER_BOOTS_MAX : 0;
     head.is_receiving = p->is_receipt_due;
+    head.is_suspended = m->phase == PHASE_SUSPENDED;
     p->is_receipt_due = false;
     if (has_status) {
         buffer_put(&p->out, buffer_bytes(&m->status));
@@ -95,5 +96,13 @@ void outbox_flush(struct multiraft *m)
         bool has_status = p->is_status_due && m->commits >= m->status_hold_until;
         if (p->is_linked && (has_status || p->out.n || p->is_receipt_due))
             frame_send(m, p, has_status);
+    }
+}
+
+void outbox_tell_suspension(struct multiraft *m)
+{
+    for (struct peer *p = m->peers + 1; p < m->peers + m->peers_n; p++) {
+        if (p->is_linked)
+            frame_send(m, p, false);
     }
 }

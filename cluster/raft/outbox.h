@@ -17,5 +17,7 @@ void outbox_release(struct group *g);
 /* How many bytes of entries or rows may be added for the peer now. */
 size_t outbox_room(const struct multiraft *m, const struct peer *p);
 void outbox_flush(struct multiraft *m);
+/* Sends the last frames before a suspended node falls silent. They have no messages, and promise nothing. */
+void outbox_tell_suspension(struct multiraft *m);
 
 #endif

@@ -134,3 +134,11 @@ bool peer_is_heard(const struct multiraft *m, const struct peer *p, uint32_t wit
 {
     return p == multiraft_self(m) || (p->is_heard && p->has_status && m->now_ms - p->heard_ms < within_ms);
 }
+
+void peer_on_gone(struct multiraft *m, const struct peer *p)
+{
+    for (struct group *g = m->groups; g < m->groups + m->conf.groups; g++) {
+        if (g->consensus)
+            consensus_on_disconnect(g->consensus, p->disk.id);
+    }
+}

@@ -243,6 +243,7 @@ struct multiraft {
     bool keeps_copies;  /* the fault is that the store is an unchanged snapshot */
     uint64_t unreadable_since_ms, unreadable_ms; /* the first and the last of a run of read errors; 0: none */
     uint64_t resume_ms;
+    bool is_suspension_untold;
     enum multiraft_mode mode;
     uint64_t used_bytes, free_bytes; /* see multiraft_set_usage() */
     uint64_t capacity;               /* see multiraft_set_capacity() */
@@ -328,5 +329,7 @@ struct peer *peer_by_id(const struct multiraft *m, uint64_t id);
 struct peer *peer_of_server(const struct multiraft *m, const struct server *s);
 /* Whether the peer has described itself, and has been heard within so many milliseconds. */
 bool peer_is_heard(const struct multiraft *m, const struct peer *p, uint32_t within_ms);
+/* The peer is known to be silent from now on, so the groups that it has led elect sooner. */
+void peer_on_gone(struct multiraft *m, const struct peer *p);
 
 #endif

@@ -51,6 +51,16 @@ static void a_killed_leader_is_replaced_before_its_timeout(uint64_t seed)
     commits_await(world.conf.election_ms - 50);
 }
 
+static void a_leader_whose_commit_fails_is_replaced_before_its_timeout(uint64_t seed)
+{
+    cluster(seed, 3, 1);
+    rest_leader(0)->failing_until_ms = world.now_ms + 5000;
+    world.write_ms = 4;
+    rise_await(&world.commits_failed);
+    commits_await(world.conf.election_ms - 50);
+    rest_verify();
+}
+
 static void a_silent_leader_is_replaced(uint64_t seed)
 {
     cluster(seed, 3, 16);
@@ -342,6 +352,7 @@ const struct scenario scenarios_leaders[] = {
     SCENARIO(empty_nodes_found_nothing_beside_a_copy),
     SCENARIO(of_two_foundings_the_older_stays),
     SCENARIO(a_killed_leader_is_replaced_before_its_timeout),
+    SCENARIO(a_leader_whose_commit_fails_is_replaced_before_its_timeout),
     SCENARIO(a_silent_leader_is_replaced),
     SCENARIO(a_leader_with_a_hung_disk_steps_down),
     SCENARIO(slow_disks_elect_a_leader),
