@@ -5,3 +5,5 @@ covey_series(raft/faults 2000 sim_raft --seeds)
 covey_series(raft/scenarios 20 sim_raft scenarios --seeds)
 # In this seed, the log of the last copy deletes a row that a rebuild has left out.
 covey_series(raft/deleted_gap 1 sim_raft --from 1909 --seeds)
+# In this seed, a store with the copies of a snapshot is rebuilt, and then counts for a recovery without an order.
+covey_series(raft/rebuilt_snapshot 1 sim_raft --from 1223 --seeds)

@@ -191,6 +191,7 @@ bool damage_rebuild(struct node *n)
         return false;
     }
     d->id = old->id;
+    d->former_id = old->former_id;
     d->capacity = old->capacity;
     d->is_restored = old->is_restored;
     d->is_damaged = true;
