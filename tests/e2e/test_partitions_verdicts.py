@@ -90,10 +90,11 @@ class Edge(VerdictCase):
 
     def test_a_client_that_a_rate_slows_down_is_not_cut_off_for_its_keep_alive(self) -> None:
         nodes = self.spread({"listeners.tcp.default.messages_rate": "50/s"})
-        clients = [self.stored(nodes[0], name, keep_alive=1) for name in IDS[:6]]
-        started = time.monotonic()
-        for client in clients:
-            client.send(*[wire.publish("x", b"")] * 200, wire.pingreq())
+        clients = []
+        for name in IDS[:6]:        # a client that waited for the others' CONNACKs could exceed its keep alive
+            clients.append(self.stored(nodes[0], name, keep_alive=1))
+            started = time.monotonic()
+            clients[-1].send(*[wire.publish("x", b"")] * 200, wire.pingreq())
         self.assertEqual([client.recv(timeout=60).type for client in clients], [wire.PINGRESP] * len(clients))
         self.assertGreater(time.monotonic() - started, 2)
         self.assertEqual([metric(node, "client.paced.messages_rate") > 0 for node in nodes], [True, False, False])
