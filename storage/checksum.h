@@ -11,6 +11,7 @@
  * and told apart by the lengths. */
 
 #include "storage/batch.h"
+#include "storage/tsan.h"
 
 #include <endian.h>
 
@@ -22,18 +23,20 @@ static inline uint64_t checksum_mix(uint64_t a, uint64_t b)
     return (uint64_t)m ^ (uint64_t)(m >> 64);
 }
 
-static inline uint64_t checksum_word(const uint8_t *p)
+/* The caller has named the word to ThreadSanitizer. */
+TSAN_BY_RANGE static inline uint64_t checksum_word(const uint8_t *p)
 {
     uint64_t v;
     memcpy(&v, p, 8);
     return le64toh(v);
 }
 
-static inline uint64_t checksum_add(uint64_t h, struct bytes b)
+TSAN_BY_RANGE static inline uint64_t checksum_add(uint64_t h, struct bytes b)
 {
     const uint64_t k = 0xe7037ed1a0b428dbull;
     const uint8_t *p = b.p;
     uint32_t left = b.n;
+    TSAN_READS(p, left);
     for (; left >= 16; left -= 16, p += 16)
         h = checksum_mix(checksum_word(p) ^ k, checksum_word(p + 8) ^ h);
     if (left) {

@@ -3,6 +3,7 @@
 
 #include "storage/checksum.h"
 #include "storage/journal_ecc.h"
+#include "storage/tsan.h"
 
 enum {
     SECTORS = JOURNAL_BLOCK_BYTES / JOURNAL_SECTOR_BYTES,
@@ -29,9 +30,11 @@ static uint32_t sector_checksum(const uint8_t *sector, size_t i)
     return checksum(STORE_JOURNAL, bytes_of(&(uint8_t){(uint8_t)i}, 1), bytes_of(sector, SECTOR_CHECKSUM_AT));
 }
 
-static void sector_xor(uint8_t *restrict to, const uint8_t *restrict from)
+TSAN_BY_RANGE static void sector_xor(uint8_t *restrict to, const uint8_t *restrict from)
 {
     enum { VECTOR_PART_BYTES = SECTOR_DATA_BYTES / 16 * 16 }; /* -O2 vectorizes only a loop without a rest */
+    TSAN_READS(from, SECTOR_DATA_BYTES);
+    TSAN_WRITES(to, SECTOR_DATA_BYTES);
     for (size_t at = 0; at < VECTOR_PART_BYTES; at++)
         to[at] ^= from[at];
     for (size_t at = VECTOR_PART_BYTES; at < SECTOR_DATA_BYTES; at++)

@@ -3,6 +3,7 @@
 
 #include "storage/checksum.h"
 #include "storage/stage.h"
+#include "storage/tsan.h"
 
 #define ECC_KEY "ecc"
 
@@ -23,13 +24,17 @@ static uint32_t ecc_word(const uint8_t *p, size_t n)
 
 /* The sums of `steps` times ECC_LANES words. Each lane sums up its own words, which the compiler vectorizes.
  */
-static struct ecc_sums ecc_sums_in_lanes(const uint8_t *p, size_t steps)
+TSAN_BY_RANGE static struct ecc_sums ecc_sums_in_lanes(const uint8_t *p, size_t steps)
 {
     uint64_t plain[ECC_LANES] = {0}, weighted[ECC_LANES] = {0};
     struct ecc_sums s = {0};
+    TSAN_READS(p, steps * ECC_LANES * ECC_WORD_BYTES);
     for (; steps; steps--, p += ECC_LANES * ECC_WORD_BYTES)
-        for (size_t i = 0; i < ECC_LANES; i++)
-            weighted[i] += plain[i] += ecc_word(p + i * ECC_WORD_BYTES, ECC_WORD_BYTES);
+        for (size_t i = 0; i < ECC_LANES; i++) {
+            uint32_t word; /* a debug build would not inline ecc_word(), and call memcpy() for each word */
+            memcpy(&word, p + i * ECC_WORD_BYTES, ECC_WORD_BYTES);
+            weighted[i] += plain[i] += le32toh(word);
+        }
     for (size_t i = 0; i < ECC_LANES; i++) {
         s.plain += plain[i];
         s.weighted += ECC_LANES * weighted[i] - i * plain[i];
