@@ -198,6 +198,15 @@ void tracker_observe(struct tracker *t, const struct tracker_view *v)
     }
 }
 
+void tracker_on_stall(struct tracker *t, int64_t stalled_ms)
+{
+    list_each (l, &t->tracks) {
+        struct track *k = container_of(l, struct track, link);
+        k->since_ms += stalled_ms;
+        k->seen_ms += stalled_ms;
+    }
+}
+
 /* ---- what is due ---- */
 
 static bool track_is_due(const struct tracker *t, const struct track *k, const json_t *receipts)

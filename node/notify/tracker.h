@@ -21,6 +21,8 @@ struct tracker_view {
 struct tracker *tracker_new(const char *hook);
 void tracker_free(struct tracker *t);
 void tracker_observe(struct tracker *t, const struct tracker_view *v);
+/* Call it when this node has stalled. A problem, or its absence, has not lasted while nobody looked. */
+void tracker_on_stall(struct tracker *t, int64_t stalled_ms);
 
 /* Counts the notifications that the last observation has found due, unless another node has sent them since.
  */

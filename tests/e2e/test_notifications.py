@@ -103,6 +103,19 @@ class OneNode(ApiCase):
         hook.await_message("resolved backup_old")
         self.assertEqual(hook.heard(), ["firing backup_old", "resolved backup_old"])
 
+    def test_a_stall_does_not_count_for_the_delay(self) -> None:
+        node, hook, delay = self.api_node(), Hook(self), 6
+        node.ask("config", "set", "notifications.ops", json.dumps({**hook.keys, "delay": f"{delay}s"}))
+        began = time.monotonic()
+        node.ask("config", "set", "backup.max_age", "1s")
+        until(lambda: "backup_old" in node.ask("alarms"), WAIT, node.log)
+        time.sleep(2)       # for the next poll of the alarms
+        node.freeze()
+        time.sleep(delay)
+        node.thaw()
+        hook.await_message("firing backup_old")
+        self.assertGreaterEqual(time.monotonic() - began, 2 * delay)
+
 
 class Nodes(ClusterCase, ApiCase):
     def test_one_message_although_the_sender_dies_and_one_without_a_quorum(self) -> None:

@@ -27,7 +27,8 @@ extern const struct api_route api_routes_health[];
 #define CLAIM_ANSWER  "{\"claimed\":true}"
 
 enum {
-    POLL_MS = 1500, /* every second tick */
+    POLL_MS = 1500,  /* every second tick */
+    STALL_MS = 3000, /* without a tick */
     RIVAL_PAUSE_MS_MAX = 2000,
     DINGTALK_PAUSE_MS = 3100, /* a robot takes 20 messages a minute */
 };
@@ -212,6 +213,18 @@ static void nodes_update(struct notifier *n, const json_t *reports, const json_t
     n->nodes = nodes;
 }
 
+/* A node that has stalled counts as one that has just returned, as it does on the other nodes. */
+static void own_stall_discount(struct notifier *n)
+{
+    const uint64_t gap_ms = mono_ms() - n->awake_ms;
+    n->awake_ms += gap_ms;
+    if (gap_ms < STALL_MS || !n->nodes)
+        return;
+    json_put(n->nodes, node_conf(n->env->conf.node)->name, json_integer((json_int_t)n->awake_ms));
+    list_each (l, &n->hooks)
+        tracker_on_stall(container_of(l, struct webhook, link)->tracker, (int64_t)gap_ms);
+}
+
 /* Only the other hooks hear that this one fails. */
 static void webhook_observe(const struct webhook *h, json_t *problems)
 {
@@ -237,6 +250,7 @@ static void on_reports(void *notifier, const json_t *missing)
         client_alarms_mark(json_object_get(json_array_get(reports, i), "problems"));
         client_alarms_mark(json_object_get(json_array_get(reports, i), "notices"));
     }
+    own_stall_discount(n);
     nodes_update(n, reports, missing);
     json_t *problems = problems_of_reports(reports);
     list_each (l, &n->hooks)
@@ -300,6 +314,7 @@ static void settings_follow(struct notifier *n)
 
 void notifier_tick(struct notifier *n)
 {
+    own_stall_discount(n);
     settings_follow(n);
     if (!list_is_empty(&n->hooks) && !n->poll && mono_ms() >= n->poll_ms) {
         n->poll_ms = mono_ms() + POLL_MS;

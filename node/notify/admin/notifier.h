@@ -39,6 +39,7 @@ struct notifier {
     json_t *nodes;         /* as in struct tracker_view; NULL before the first poll */
     struct api_call *poll; /* in flight */
     uint64_t started_ms, poll_ms;
+    uint64_t awake_ms;      /* monotonic, of the last tick or poll result */
     struct offload *sender; /* NULL until the first notification */
 };
 

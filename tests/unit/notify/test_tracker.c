@@ -189,6 +189,28 @@ static void a_stopped_node_counts_only_if_it_stays_away(void **state)
     HEARS(12, "+no_quorum");
 }
 
+static void stall(int seconds)
+{
+    w.now_ms += seconds * 1000;
+    for (int i = 0; i < NODES; i++)
+        tracker_on_stall(w.trackers[i], seconds * 1000);
+}
+
+static void a_stall_neither_begins_nor_ends_a_problem(void **state)
+{
+    (void)state;
+    on(A, "x", "warning");
+    HEARS(2, "");
+    stall(20);
+    HEARS(8, "");
+    HEARS(2, "+x");
+    HEARS(2, "");
+    all_off();
+    stall(20);
+    HEARS(8, "");
+    HEARS(2, "-x");
+}
+
 static void a_problem_that_gets_worse_is_sent_again(void **state)
 {
     (void)state;
@@ -283,6 +305,7 @@ int main(void)
         STORY(a_restarted_node_gets_time_to_judge_its_devices),
         STORY(a_lost_node_is_one_problem),
         STORY(a_stopped_node_counts_only_if_it_stays_away),
+        STORY(a_stall_neither_begins_nor_ends_a_problem),
         STORY(a_problem_that_gets_worse_is_sent_again),
         STORY(flapping_is_damped),
         STORY(clients_are_one_problem_and_notices_none),
