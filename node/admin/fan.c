@@ -220,6 +220,17 @@ static void part_end(struct part *p, int status, json_t *answer)
         all_end(f);
 }
 
+/* Notes the nodes that have not answered a call which was made for this fan. */
+static void missing_adopt(struct fan *f, const struct api_call *c)
+{
+    const char *name;
+    json_t *why;
+    json_object_foreach (c->missing_why, name, why)
+        if (!json_object_get(f->head->missing_why, name))
+            json_push(f->missing, json_of_str(name));
+    json_object_update_missing(f->head->missing_why, c->missing_why);
+}
+
 static void on_here(struct api_call *c, void *arg)
 {
     struct part *p = arg;
@@ -227,8 +238,8 @@ static void on_here(struct api_call *c, void *arg)
     p->fan->head->is_replicated = c->is_replicated;
     json_decref(p->fan->head->changes);
     p->fan->head->changes = json_incref(c->changes);
-    p->fan->head->who = c->who;                                    /* a login tells who it is */
-    json_object_update(p->fan->head->missing_why, c->missing_why); /* the part may have asked other nodes */
+    p->fan->head->who = c->who; /* a login tells who it is */
+    missing_adopt(p->fan, c);   /* the part may have asked other nodes */
     part_end(p, c->status, c->answer);
     api_call_free(c);
 }
@@ -285,12 +296,8 @@ static void on_details(void *arg, const json_t *missing)
 {
     struct fan *f = arg;
     struct api_call *head = f->head, *details = f->details;
-    size_t i;
-    json_t *name;
-    json_array_foreach ((json_t *)(uintptr_t)missing, i, name)
-        if (!json_object_get(head->missing_why, json_string_value(name)))
-            json_push(f->missing, json_incref(name));
-    json_object_update_missing(head->missing_why, details->missing_why);
+    (void)missing;
+    missing_adopt(f, details);
     if (details->status != 200)
         api_reply(head, details->status, json_incref(details->answer));
     else

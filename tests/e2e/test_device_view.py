@@ -78,6 +78,9 @@ class DeviceView(RulesCase, ApiClusterCase):
         self.assertEqual((why["code"], why["clientid"], why["missing"]), ("SESSION_ENDED", odd, [nodes.name(2)]))
         self.assertIn("without DISCONNECT", why["sentence"])
         self.assertEqual(self.get("/presence", sort="last_seen")["meta"]["missing"], [nodes.name(2)])
+        listed = nodes[0].cli("ctl", "presence", "list", "--sort", "last_seen")
+        self.assertEqual((listed.returncode, listed.stderr), (1, f"Not complete: {nodes.name(2)} did not answer.\n"))
+        self.assertIn("dev-10", listed.stdout)
 
     def test_users_have_their_last_connection_also_without_presence(self) -> None:
         node = self.api_node(LOGINS)
