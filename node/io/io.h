@@ -90,8 +90,8 @@ struct io_listener_info {
     char bind[IO_BIND_MAX]; /* "127.0.0.1:1883", "[::]:1883": with the port that it really has; a path */
     uint16_t port;
     bool is_running;
-    bool is_stopped; /* by its configuration */
-    int bind_error;  /* errno, while it waits for its address, perhaps running at its old one; else 0 */
+    bool is_enabled, is_stopped; /* by its configuration */
+    int bind_error; /* errno, while it waits for its address, perhaps running at its old one; else 0 */
     char bind_fault[IO_FAULT_MAX]; /* the same as a sentence, or "" */
     uint32_t connections;          /* now, with those that have not sent CONNECT yet */
     uint32_t connections_max;

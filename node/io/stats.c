@@ -27,6 +27,7 @@ void io_listener_info(struct io *io, uint32_t i, struct io_listener_info *out)
         .kind = l->kind,
         .name = l->name,
         .settings = listener_conf(l)->c.settings,
+        .is_enabled = listener_conf(l)->c.is_enabled,
         .is_stopped = listener_conf(l)->c.is_stopped,
         .connections = atomic_load_explicit(&l->connections, memory_order_relaxed),
         .connections_max = listener_conf(l)->c.connections_max,

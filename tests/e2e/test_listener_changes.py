@@ -57,6 +57,7 @@ class Moves(ListenerCase):
         self.assertIn("no node can listen", self.ctl(node, "config", "undo", LAB, status=1))
         self.refused(node.api.put("/cluster_settings/listeners.tcp.new", {"value": {"bind": f"127.0.0.1:{taken}"}}), 400, "UPDATE_FAILED")
         self.put(node, "listeners.tcp.new", {"bind": f"127.0.0.1:{taken}", "enable": False})
+        self.assertEqual([self.row(node.api, name)["enable"] for name in ("tcp:lab", "tcp:new")], [True, False])
         self.assertEqual(self.listener_of(node, port), "tcp:lab")
         self.assertEqual(self.statuses(node, LAB), ["in_force"])
 

@@ -42,7 +42,7 @@ static json_t *row(const struct api_call *c, const struct io_listener_info *l)
              json_of_bytes(bytes_of(l->name, colon ? (size_t)(colon - l->name) : strlen(l->name))));
     json_put(o, "name", json_of_str(colon ? colon + 1 : l->name));
     json_put(o, "bind", json_of_str(l->bind));
-    json_put(o, "enable", json_true());
+    json_put(o, "enable", json_boolean(l->is_enabled || l->is_running));
     json_put(o, "stopped", json_boolean(l->is_stopped));
     json_put(o, "acceptors", json_of_u64(io_workers(c->env->conf.io)));
     int64_t until_s = expiries_first(&(struct expiries){c->env->conf.io, NULL}, l->name);
@@ -93,6 +93,7 @@ static void add(json_t *sum, const json_t *o)
         status, "current_connections",
         json_integer(json_int(status, "current_connections", 0) + json_int(more, "current_connections", 0)));
     json_put(status, "running", json_boolean(is_running));
+    json_put(sum, "enable", json_boolean(json_bool(sum, "enable", true) || json_bool(o, "enable", true)));
     json_put(sum, "stopped",
              json_boolean(json_bool(sum, "stopped", false) || json_bool(o, "stopped", false)));
     const char *until = json_str(sum, "certificate_until"), *other = json_str(o, "certificate_until");
@@ -283,7 +284,7 @@ API_SHAPE(
 API_SHAPE(listener_shape, "listener", API_HAS("id", STRING, "As tcp:default"),
           API_HAS("type", STRING, "tcp, ssl, ws, wss or unix"), API_HAS("name", STRING, "As default"),
           API_HAS("bind", STRING, "Its address, or the path of a Unix socket"),
-          API_HAS("enable", BOOL, "Always true: others are not listed"),
+          API_HAS("enable", BOOL, "False if it is disabled and closed on all nodes"),
           API_MAY("stopped", BOOL, "Whether it is stopped by its setting stopped, which Stop sets"),
           API_HAS("acceptors", INT, "Threads that accept"),
           API_MAY("certificate_until", TIME,
