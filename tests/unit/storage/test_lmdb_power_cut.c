@@ -374,14 +374,16 @@ static void run(uint64_t seed, enum store_sync sync, unsigned sync_fault, unsign
     struct store *s = place_open(&test.place);
     store_journal_set(s, journal_cost, 0);
     recording_begin(s);
-    while (test.cuts < series_size(150, 400) * (journal_cost ? 2 : 1))
+    const uint64_t cuts_min = series_size(150, 400) * (journal_cost ? 2 : 1);
+    const unsigned faults_min = sync_fault || meta_fault ? 6 : 0;
+    while (test.cuts < cuts_min || (disk.faults < faults_min && test.cuts < 10 * cuts_min))
         (sync == STORE_SYNC_ALWAYS ? commit_step : interval_step)(s, &b);
     disk.is_on = false;
     assert_true(is_model(&test.known, s));
     store_close(s);
     print_message("%u faults, %u cuts\n", disk.faults, test.cuts);
     assert_true(test.in_file > 10 || !journal_cost);
-    assert_true(disk.faults > 5 || !(sync_fault + meta_fault));
+    assert_true(disk.faults >= faults_min);
     for (int i = 0; i < FILES; i++)
         file_end(&disk.files[i]);
     model_fini(&test.known);
