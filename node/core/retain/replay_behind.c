@@ -25,9 +25,15 @@ struct behind {
     uint32_t ids[];
 };
 
-static struct behind *behind_first(const struct list *all)
+static const struct behind *behind_first(const struct list *all)
 {
     return list_is_empty(all) ? NULL : container_of(all->next, struct behind, link);
+}
+
+static struct behind *behind_pop(struct list *all)
+{
+    struct list *l = list_pop(all);
+    return l ? container_of(l, struct behind, link) : NULL;
 }
 
 static struct behind *behind_new(struct replay *r, const struct publication *p, const struct publish_how *how)
@@ -46,12 +52,12 @@ static struct behind *behind_new(struct replay *r, const struct publication *p, 
     return m;
 }
 
+/* The message must be in no list. */
 static void behind_free(struct replay *r, struct behind *m)
 {
     r->behind_acked_n -= m->how.qos > 0;
     r->behind_bytes -= msg_size(m->msg);
     r->conn->shard->replays.behind_bytes -= msg_size(m->msg);
-    list_del(&m->link);
     msg_unref(m->msg);
     free(m);
 }
@@ -119,8 +125,8 @@ void replay_on_queue_step(struct conn *c)
     const bool has_queued = replay_has_queued(r);
     const uint64_t sent =
         c->session->q && (has_queued || !r->is_overtaken) ? c->session->q->sent : UINT64_MAX;
-    for (struct behind *m; (m = behind_first(&r->behind_queue)) && m->before <= sent;)
-        behind_deliver(r, m);
+    for (const struct behind *m; (m = behind_first(&r->behind_queue)) && m->before <= sent;)
+        behind_deliver(r, behind_pop(&r->behind_queue));
     if (!has_queued && r->queued_topics.now)
         uidset_fini(&r->queued_topics);
 }
@@ -144,7 +150,7 @@ static void behind_queue_trim(struct replay *r)
                                    ? OUT_FLOOR
                                    : r->conn->settings->outbuf_bytes_max;
     while (r->behind_bytes > bytes_max && r->behind_queue.next != r->behind_queue.prev) {
-        struct behind *m = behind_first(&r->behind_queue);
+        struct behind *m = behind_pop(&r->behind_queue);
         COUNT(s->shard, DROPPED_SLOW_READER);
         note_drop_queued(s, m->msg, JOURNAL_SLOW_READER);
         s->dropped++;
@@ -156,8 +162,8 @@ static void behind_queue_trim(struct replay *r)
 
 void replay_behind_release(struct replay *r)
 {
-    for (struct list *l; (l = list_pop(&r->behind_store));)
-        behind_forward(r, container_of(l, struct behind, link));
+    for (struct behind *m; (m = behind_pop(&r->behind_store));)
+        behind_forward(r, m);
 }
 
 void replay_overtake(struct replay *r)
@@ -215,7 +221,7 @@ bool replay_behind_add(struct replay *r, struct publication *p, const struct pub
 void replay_behind_end(struct replay *r)
 {
     list_splice(&r->behind_queue, &r->behind_store);
-    for (struct behind *m; (m = behind_first(&r->behind_queue));)
+    for (struct behind *m; (m = behind_pop(&r->behind_queue));)
         behind_deliver(r, m);
 }
 

@@ -140,12 +140,11 @@ bool replay_on_live(struct shard *sh, struct publication *p, struct session *s, 
     return waits;
 }
 
+/* aside_hurry() must have delivered the messages. */
 static void aside_answer(struct shard *sh, struct replay_aside *all, uint32_t n)
 {
-    for (uint32_t i = 0; i < n; i++) {
+    for (uint32_t i = 0; i < n; i++)
         pending_release(sh, all[i].pending, (enum reason)all[i].failed);
-        aside_forget(&all[i]);
-    }
     free(all);
 }
 
