@@ -196,11 +196,12 @@ static bool file_take(struct emqx *e, struct import_listener *l, const char *nam
                               "it has EMQX's trial certificate, whose key everybody has");
         return false;
     }
-    const bool is_in_volume = item && !import_is_among(item->value, EMQX_HOME "etc/* " EMQX_HOME "data/*") &&
-                              import_volume_trust(e->i, item->at, item->value);
-    const char *whole = is_in_volume ? item->value
-                        : item       ? e->i->whole(e->i->ctx, item->at.file, emqx_file_of(e, item))
-                                     : NULL;
+    if (item && !import_is_among(item->value, EMQX_HOME "etc/* " EMQX_HOME "data/*") &&
+        import_volume_trust(e->i, item->at, item->value)) {
+        set(e, l, key, item->value);
+        return true;
+    }
+    const char *whole = item ? e->i->whole(e->i->ctx, item->at.file, emqx_file_of(e, item)) : NULL;
     if (whole)
         set(e, l, key, whole);
     else if (item && strstr(item->value, "-----BEGIN")) /* an export has the text of the file */

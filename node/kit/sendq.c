@@ -62,10 +62,12 @@ static void ring_resize(struct ring *r, uint32_t cap)
 struct slot *ring_push(struct ring *r)
 {
     uint64_t n = r->end - r->first;
-    if (!r->v)
-        ring_resize(r, RING_MIN);
-    else if (n == (uint64_t)r->mask + 1)
+    if (!r->v) {
+        r->v = mem_alloc(sizeof *r->v * RING_MIN);
+        r->mask = RING_MIN - 1;
+    } else if (n == (uint64_t)r->mask + 1) {
         ring_resize(r, (r->mask + 1) * 2);
+    }
     struct slot *s = ring_at(r, r->end++);
     *s = (struct slot){0};
     return s;

@@ -56,7 +56,7 @@ bool switch_file_write(const char *data_dir, const bool is_on[SWITCHES])
     unsigned bits = 1u << SWITCHES;
     for (enum device_switch s = 0; s < SWITCHES; s++) {
         json_put(all, switch_name(s), json_boolean(is_on[s]));
-        bits |= (unsigned)is_on[s] << s;
+        bits |= is_on[s] ? 1u << s : 0;
     }
     char *text = json_text(all, &n);
     json_decref(all);

@@ -26,6 +26,8 @@ struct partition *noted_leads_kept(const struct noted_leads *leads, const struct
 
 bool noted_leads_have_moved(const struct noted_leads *leads, const struct shard *sh, uint32_t number)
 {
-    const bool is_leader = sh->partitions && sh->partitions->led[number];
+    if (!sh->partitions)
+        return false;
+    const bool is_leader = sh->partitions->led[number];
     return (is_leader || was_leader(&leads->of[number], sh)) && !noted_leads_kept(leads, sh, number);
 }

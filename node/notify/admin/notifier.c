@@ -301,14 +301,12 @@ static void settings_follow(struct notifier *n)
     json_object_foreach (all, name, keys)
         if (json_bool(keys, "enable", true) && !notifier_find(n, name, keys))
             webhook_add(n, name, keys);
-    list_each_safe (l, &n->hooks) {
+    list_each (l, &n->hooks) {
         struct webhook *h = container_of(l, struct webhook, link);
         keys = json_object_get(all, h->name);
         json_decref(h->keys);
         h->keys = json_bool(keys, "enable", false) && notifier_find(n, h->name, keys) == h ? json_incref(keys)
                                                                                            : NULL;
-        if (!h->keys && !h->is_claimed)
-            webhook_free(h);
     }
 }
 
@@ -321,9 +319,11 @@ void notifier_tick(struct notifier *n)
         n->poll = api_call_new(n->env->api, api_routes_health);
         fan_run(n->poll, on_reports, n);
     }
-    list_each (l, &n->hooks) {
+    list_each_safe (l, &n->hooks) {
         struct webhook *h = container_of(l, struct webhook, link);
-        if (!tracker_due_count(h->tracker, n->receipts)) {
+        if (!h->keys && !h->is_claimed) {
+            webhook_free(h);
+        } else if (!tracker_due_count(h->tracker, n->receipts)) {
             h->error[0] = 0;
             h->retry_ms = h->failures_in_row = 0;
         } else if (!webhook_is_held(h) && mono_ms() >= h->retry_ms) {

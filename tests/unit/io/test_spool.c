@@ -51,6 +51,7 @@ static void a_failed_write_gives_no_copy_and_can_be_repeated(void **state)
     assert_int_equal(ops->error, 0);
     assert_int_equal(ops->bytes, ITEMS * PAYLOAD_BYTES);
     for (int i = 0; i < ITEMS; i++) {
+        assert_non_null(items[i].file);
         assert_true(bytes_eq(items[i].file->bytes, msg_payload(items[i].source)));
         outfile_unref(items[i].file);
         msg_unref(items[i].source);
