@@ -12,7 +12,7 @@ static const char *fleet_state_name(const struct fleet *f)
         return "off";
     if (v->is_alarm)
         return v->better_s ? "recovering" : "failing";
-    return v->trouble_s || v->failing > v->working ? "degraded" : v->working ? "ok" : "idle";
+    return v->is_degraded ? "degraded" : v->working ? "ok" : "idle";
 }
 
 static void fleet_describe(struct api_call *c)

@@ -147,10 +147,15 @@ static bool delay_is_over(uint32_t *since_s, const struct fleet_conf *conf, uint
     return now_s - *since_s >= conf->delay_ms / 1000;
 }
 
-static bool failures_are_many(uint64_t n, const struct fleet_verdict *v, const struct fleet_conf *conf)
+static bool share_is_large(uint64_t n, const struct fleet_verdict *v, const struct fleet_conf *conf)
 {
     const uint64_t weight = v->is_alarm ? 200 : 100; /* an alarm lasts down to half of the percentage */
-    return n >= conf->min_devices && n * weight >= conf->min_percent * (v->failing + v->working);
+    return n && n * weight >= conf->min_percent * (v->failing + v->working);
+}
+
+static bool failures_are_many(uint64_t n, const struct fleet_verdict *v, const struct fleet_conf *conf)
+{
+    return n >= conf->min_devices && share_is_large(n, v, conf);
 }
 
 void fleet_judge(struct fleet_verdict *v, const struct known_devices *k, const struct fleet_conf *conf,
@@ -168,4 +173,5 @@ void fleet_judge(struct fleet_verdict *v, const struct known_devices *k, const s
         v->is_alarm = false;
         v->trouble_s = v->better_s = 0;
     }
+    v->is_degraded = v->failing > v->working || share_is_large(v->failing, v, conf);
 }

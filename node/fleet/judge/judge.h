@@ -13,6 +13,7 @@ struct fleet_verdict {
     uint64_t publishing;  /* working devices that have published */
     enum fleet_step step; /* at which most devices fail, or last failed */
     bool is_estimate;     /* the numbers come from a sample */
+    bool is_degraded;     /* a large share of the devices fails, though perhaps too few for an alarm */
     bool is_alarm;
     uint32_t trouble_s; /* since when too many have failed; 0: there is no alarm, and none is coming */
     uint32_t better_s;  /* during an alarm: since when few enough have failed; else 0 */

@@ -242,6 +242,19 @@ static void restored_failures_wait_for_present_evidence(void **state)
     assert_int_equal(RUN(100, {0}), 100 - DEVICE_MINUTE_S);
 }
 
+static void one_broken_device_degrades_only_a_small_fleet(void **state)
+{
+    const struct group broken = {.n = 1, .failed = LOGIN};
+    for (uint32_t n = 2; n <= 11; n++) {
+        world_reset(state);
+        RUN(5, {.n = n, .worked = WORKS});
+        assert_false(verdict.is_degraded);
+        assert_int_equal(RUN(200, broken, {.first = 1, .n = n - 1, .worked = WORKS}), 0);
+        assert_int_equal(verdict.failing, 1);
+        assert_int_equal(verdict.is_degraded, n <= 10);
+    }
+}
+
 #define JUDGE_TEST(name) cmocka_unit_test_setup_teardown(name, world_reset, world_reset)
 
 int main(void)
@@ -253,6 +266,7 @@ int main(void)
         JUDGE_TEST(devices_that_return_with_other_names_end_the_alarm),
         JUDGE_TEST(strangers_raise_no_alarm),
         JUDGE_TEST(few_broken_devices_raise_no_alarm),
+        JUDGE_TEST(one_broken_device_degrades_only_a_small_fleet),
         JUDGE_TEST(bans_deletions_and_failovers_raise_no_alarm),
         JUDGE_TEST(one_of_two_topics_counts_only_if_it_was_allowed),
         JUDGE_TEST(a_device_that_works_at_another_node_does_not_fail),
