@@ -80,8 +80,8 @@ class Partition(ClusterCase):
     def test_a_short_cut_loses_nothing(self):
         """Less than it takes to be declared dead: the link goes on where it was, for QoS 1 and 2 and their order."""
         nodes = self.partable()
-        until(lambda: nodes.state(0) == "safe", 3 * WAIT, nodes.told)
-        for qos, among in ((2, range(3)), (1, (0, 1))):
+        until(lambda: nodes.state(0) == "safe" and sorted(nodes.leads(0).values()) == [5, 5, 6], 3 * WAIT, nodes.told)
+        for qos, among in ((1, (0, 1)), (2, range(3))):     # any leader may change after a cut, so QoS 1 comes first
             numbers = self.across_a_short_cut(nodes, self.publisher_led_by(nodes, among), qos)
             self.assertEqual(numbers.got, sorted(set(numbers.got)))
 
