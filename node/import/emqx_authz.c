@@ -118,7 +118,8 @@ static void file_take(struct authz *z, const struct hocon_item *path)
     const struct import_mount *mount = emqx_mount_find(e, role);
     const bool is_absent = !path && !e->i->whole(e->i->ctx, at.file, name);
     if (mount && (emqx_mount_report_missing(e, role) || is_absent))
-        source_close(z, mount->at, "a mounted file", "give the container's acl.conf too");
+        source_close(z, mount->at, mount->is_given ? "a missing file" : "a mounted file",
+                     emqx_ask_for(e, "acl.conf"));
     else if (is_absent || emqx_is_shipped(e, role, "etc/acl.conf"))
         emqx_shipped_acl(e);
     else if ((text = import_read(e->i, at, name, &n)))

@@ -144,6 +144,8 @@ bool emqx_is_folder_seen(struct emqx *e, const char *name);
 bool emqx_is_published(const struct emqx *e, const char *port);
 /* Might the container have its own file of such a name, from a volume or from its build? */
 bool emqx_may_have_own(struct emqx *e, const char *name);
+/* Returns the advice for such a file that the importer has not got. */
+const char *emqx_ask_for(struct emqx *e, const char *name);
 /* Does a setting's value name one of `files`, such as "etc/acl.conf"? */
 bool emqx_names_one_of(struct emqx *e, const char *value, const char *files);
 /* Does a setting's value name one of `files`, and is that file as the image has it? */

@@ -65,6 +65,11 @@ bool emqx_may_have_own(struct emqx *e, const char *name)
     return e->i->service.is_built || emqx_mount_find(e, name) != NULL;
 }
 
+const char *emqx_ask_for(struct emqx *e, const char *name)
+{
+    return import_text(e->i, "give %s %s too", e->i->service.place.file ? "the container's" : "EMQX's", name);
+}
+
 bool emqx_names_one_of(struct emqx *e, const char *value, const char *files)
 {
     const char *path = container_path(e, value);

@@ -86,7 +86,7 @@ static const char *plugin_read(struct emqx *e, struct plugin_request r[PLUGIN_RE
 {
     const char *why = NULL;
     if (!emqx_is_in_a_file(e, "auth.http") && emqx_may_have_own(e, "etc/plugins/emqx_auth_http.conf"))
-        return "give the container's etc/plugins/emqx_auth_http.conf too";
+        return emqx_ask_for(e, "etc/plugins/emqx_auth_http.conf");
     bool has_tls = false; /* without it, the plugin ignores the keys below ssl */
     hocon_each (item, &e->conf, "auth.http")
         has_tls |= strncasecmp(item->value, "https:", strlen("https:")) == 0;

@@ -228,7 +228,7 @@ const char *emqx_plugin_source_take(struct emqx *e, const char *type, enum emqx_
     import_source_set(c.record, "wildcards_match_sys", strcmp(type, "redis") != 0 ? "true" : NULL);
     if (!emqx_is_in_a_file(e, c.under)) {
         shipped_keys_set(c.record, type);
-        why = emqx_may_have_own(e, file) ? import_text(e->i, "give the container's %s too", file) : NULL;
+        why = emqx_may_have_own(e, file) ? emqx_ask_for(e, file) : NULL;
     }
     why = why ? why : source_convert(&c);
     const bool has_users = json_object_get(c.record, "user_query"),

@@ -95,6 +95,11 @@ class OfEmqx(Folders):
         self.assertIn("its link leads nowhere", self.again("etc", "data", expect=3))
         self.assert_closed()
 
+    def test_a_folder_without_its_acl_is_no_container(self) -> None:
+        self.given({"etc/emqx.conf": ETC_5["etc/emqx.conf"], "data/configs/cluster.hocon": ""}, "etc", "data", expect=3)
+        self.assertIn("the ACL in a missing file is left out; give EMQX's acl.conf too", self.said)
+        self.assertNotIn("container", self.said)
+
     def test_the_status_changes_only_with_the_flag(self) -> None:
         self.given({"cluster.hocon": "mqtt.max_inflight = 40\n"}, "cluster.hocon", expect=3)
         self.assertIn(STOP, self.bring("emqx", f"{self.folder}/cluster.hocon"))
