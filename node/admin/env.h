@@ -118,7 +118,7 @@ struct admin_conf {
     const struct json_t *incomplete_listeners; /* {ID: what it lacks}; NULL: there are none */
     const struct json_t *setting_faults;       /* {KEY: why the cluster setting is left out}; may be NULL */
     const struct json_t
-        *setting_overrides; /* {KEY: where another key overrides it, or a part}; may be NULL */
+        *setting_overrides; /* {KEY: {a key that overrides it or a part: where}}; may be NULL */
     uint64_t token_idle_ms; /* a login that is not used for so long ends */
     const char *default_username, *default_password; /* see accounts/first_user.h; NULL or "": none */
     const char *api_key_file;                        /* see accounts/key_file.h; NULL or "": none */

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A listener's certificate is replaced alone, and a TLS file that was refused is tried again."""
+import json
 import os
 import shutil
 import socket
@@ -56,6 +57,19 @@ class Replacing(PartitionCase, ApiCase):
             self.assertEqual(node.api.put(f"/listeners/{other}/certificate", renewed).status, 404, other)
         for empty in renewed:
             self.assertEqual(node.api.put("/listeners/ssl:dev/certificate", {**renewed, empty: ""}).status, 400)
+
+    def test_only_a_node_with_a_certificate_of_its_own_is_named(self) -> None:
+        ports = [Port(), Port(), Port()]
+        for port in ports:
+            self.addCleanup(port.free)
+        binds = [f"127.0.0.1:{port.number}" for port in ports]
+        own = {"certfile": f"{certs()}/server.pem", "keyfile": f"{certs()}/server.key"}
+        nodes = self.cluster(3, each={1: {"listeners.ssl.dev.bind": binds[1]}, 2: {"listeners.ssl.dev": {"bind": binds[2], "ssl_options": own}}})
+        listener = {"bind": binds[0], "ssl_options": {"cert": pem("server.pem"), "key": pem("server.key")}}
+        self.ctl(nodes[0], "config", "set", "listeners.ssl.dev", json.dumps(listener))
+        said = self.ctl(nodes[0], "listeners", "certificate", "ssl:dev", f"{certs()}/alice.pem", f"{certs()}/alice.key")
+        self.assertRegex(said, rf"^stored\nNot in force on {nodes.name(2)}: overridden by \S+ \(ssl_options.certfile\)\nTo undo")
+        self.assertEqual([serves(port.number, "alice.pem") for port in ports], [True, True, False])
 
     def test_the_listeners_of_all_files_once_all_nodes_are_upgraded(self) -> None:
         ports = [Port(), Port()]

@@ -142,6 +142,7 @@ static const struct api_field status_fields[] = {
                  "overridden: the node's file or environment sets the key. unused: it does not apply"),
     API_MAY("reason", STRING,
             "Where the key is overridden, why the value is not used, or why Covey has set it"),
+    API_MAY("overrides", OBJECT, "For a section: each key that the node overrides, and where"),
     {0},
 };
 const struct api_shape setting_status_shape = {"cluster_setting", status_fields, API_CLOSED, API_ANY};

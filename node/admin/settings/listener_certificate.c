@@ -71,6 +71,8 @@ static json_t *bundle_state_new(const struct io_tls_conf *pair)
 
 static void certificate_replace(struct api_call *c)
 {
+    static const char *const part[] = {"ssl_options.cert", "ssl_options.certfile", "ssl_options.key",
+                                       "ssl_options.keyfile", NULL};
     const struct io_tls_conf pair = {.cert = json_str(c->body, "cert"), .key = json_str(c->body, "key")};
     char key[SETTING_KEY_MAX + 1];
     struct file_fault fault = {"cert: is empty"};
@@ -83,7 +85,7 @@ static void certificate_replace(struct api_call *c)
         state = setting_section_kind(key) == SECTION_LISTENER ? section_with_certificate(c, key)
                                                               : bundle_state_new(&pair);
     if (state)
-        setting_change(c, key, state);
+        setting_change_part(c, key, state, part);
 }
 
 API_SHAPE(certificate_body, "listener_certificate",

@@ -22,6 +22,7 @@ struct setting_change {
     struct api_call *call;
     struct api_call *check; /* asks all nodes for the status of the settings; NULL: not begun */
     char *key;
+    const char *const *part; /* the keys of the section that change; NULL: any */
     json_t *state;
     char *warning; /* of its trial, or NULL */
     struct change_plan plan;
@@ -53,6 +54,20 @@ static const json_t *status_of(const json_t *rows, const char *node, const char 
     return NULL;
 }
 
+/* Adds a node's status to the list, unless the node overrides only keys that the change leaves alone. */
+static void exception_add(json_t *list, const json_t *row, const char *const *part)
+{
+    const json_t *overrides = part ? json_object_get(row, "overrides") : NULL;
+    while (overrides && *part && !json_str(overrides, *part))
+        part++;
+    if (overrides && !*part)
+        return;
+    json_t *exception = json_deep_copy(row);
+    if (overrides)
+        json_put(exception, "reason", json_of_str(json_str(overrides, *part)));
+    json_push(list, exception);
+}
+
 /* Lists the running nodes that do not follow the change. The header Covey-Pending names the other nodes. */
 static json_t *exceptions_list(struct api_call *c, const struct setting_change *s)
 {
@@ -63,7 +78,7 @@ static json_t *exceptions_list(struct api_call *c, const struct setting_change *
         const json_t *row = status_of(s->check->answer, node, key);
         const char *missing = json_str(s->check->missing_why, node);
         if (row && !bytes_eq(json_bytes(row, "status"), bytes_str("in_force")))
-            json_push(out, json_deep_copy(row));
+            exception_add(out, row, s->part);
         else if (!row && s->is_set && (!missing || strcmp(missing, "no_http") == 0))
             json_push(out, json_pack("{ss ss ss ss}", "key", key, "node", node, "status", "unused", "reason",
                                      "the node has not got the setting, or is of an earlier release"));
@@ -225,7 +240,7 @@ static bool setting_change_is_valid(struct api_call *c, const char *key, json_t 
     return is_valid;
 }
 
-void setting_change(struct api_call *c, const char *key, json_t *state)
+void setting_change_part(struct api_call *c, const char *key, json_t *state, const char *const *part)
 {
     struct change_plan plan = setting_change_plan(c, key, state);
     if (plan.refusal) {
@@ -234,14 +249,23 @@ void setting_change(struct api_call *c, const char *key, json_t *state)
         return;
     }
     struct setting_change *s = c->state = mem_zalloc(sizeof *s);
-    *s = (struct setting_change){
-        .call = c, .key = mem_text(key), .state = state, .plan = plan, .is_set = setting_is_set(state)};
+    *s = (struct setting_change){.call = c,
+                                 .key = mem_text(key),
+                                 .part = part,
+                                 .state = state,
+                                 .plan = plan,
+                                 .is_set = setting_is_set(state)};
     c->state_free = setting_change_free;
     c->is_waiting = c->route->method == API_PUT && setting_try_begin(c, s->key, state, &s->warning);
     if (c->is_waiting)
         c->step = setting_change_count;
     else
         setting_change_count(c);
+}
+
+void setting_change(struct api_call *c, const char *key, json_t *state)
+{
+    setting_change_part(c, key, state, NULL);
 }
 
 /* The command line gives the object as a text, in JSON or YAML. */

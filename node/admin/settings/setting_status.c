@@ -35,21 +35,31 @@ bool setting_unbound_find(const struct admin_env *env, const char *key, struct i
     return false;
 }
 
+/* Returns where the first key that overrides the setting or a part of it is set, or NULL. */
+static const char *override_first(const struct admin_env *env, const char *key)
+{
+    void *first = json_object_iter(json_object_get(env->conf.setting_overrides, key));
+    return json_string_value(json_object_iter_value(first));
+}
+
 static void section_status_find(json_t *row, const struct admin_env *env, const char *key)
 {
-    const char *override = json_str(env->conf.setting_overrides, key);
+    const char *override = override_first(env, key);
     struct io_listener_info l;
-    if (setting_unbound_find(env, key, &l))
+    if (setting_unbound_find(env, key, &l)) {
         status_set(row, "failed", l.bind_fault);
-    else
-        status_set(row, override ? "overridden" : "in_force", override);
+    } else if (override) {
+        status_set(row, "overridden", override);
+        json_put(row, "overrides", json_deep_copy(json_object_get(env->conf.setting_overrides, key)));
+    } else {
+        status_set(row, "in_force", NULL);
+    }
 }
 
 static void status_find(json_t *row, const struct admin_env *env, const char *key)
 {
     const struct admin_setting *m = admin_setting_find(env, key);
-    const char *fault = json_str(env->conf.setting_faults, key),
-               *rival = json_str(env->conf.setting_overrides, key);
+    const char *fault = json_str(env->conf.setting_faults, key), *rival = override_first(env, key);
     if (fault)
         status_set(row, "failed", fault);
     else if (setting_section_kind(key) != SECTION_NONE)

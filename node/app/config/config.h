@@ -467,7 +467,7 @@ struct config {
     struct config_list tenant_roots;     /* as in struct settings */
     const char *tenant_record;           /* what this node's record of tenants should be (config_tenants.h) */
     struct json_t *setting_faults;       /* {KEY: why the cluster setting is left out}; NULL: none is */
-    struct json_t *setting_overrides;    /* {KEY: the key that overrides it or a part, and where}; likewise */
+    struct json_t *setting_overrides;    /* {KEY: {a key that overrides it or a part: where}}; likewise */
     struct json_t *incomplete_listeners; /* {ID: what it lacks}; likewise */
 };
 

@@ -38,7 +38,10 @@ static void override_note(struct config_build *b, const char *section, const cha
     if (!conf->setting_overrides)
         conf->setting_overrides = json_object();
     if (!json_object_get(conf->setting_overrides, section))
-        json_put(conf->setting_overrides, section,
+        json_put(conf->setting_overrides, section, json_object());
+    json_t *parts = json_object_get(conf->setting_overrides, section);
+    if (!json_object_get(parts, key ? key : section))
+        json_put(parts, key ? key : section,
                  json_of_str(key ? config_arena_printf(conf->arena, "%s (%s)", where, key) : where));
 }
 
