@@ -199,6 +199,24 @@ static void superseded_end(struct leads *l, const struct multiraft_event *event)
             "partition superseded partition=%u what=\"its sessions are kept, and not served\"", event->group);
 }
 
+static enum partition_room partition_room_of(const struct multiraft *raft, uint32_t partition)
+{
+    if (multiraft_has_room(raft, partition))
+        return PARTITION_HAS_ROOM;
+    return multiraft_is_majority_full(raft, partition) ? PARTITION_IS_FULL : PARTITION_AWAITS_ROOM;
+}
+
+static void room_tell(struct leads *l, struct lead_slot *slot)
+{
+    if (!slot->lead.epoch || slot->rows)
+        return;
+    const enum partition_room room = partition_room_of(raft_of(l), slot->lead.partition);
+    if (room == slot->room)
+        return;
+    slot->room = room;
+    order_post(l, &(struct order){.what = ORDER_ROOM, .lead = slot->lead, .room = room});
+}
+
 void leads_on_event(struct leads *l, const struct multiraft_event *event)
 {
     struct lead_slot *slot = &l->of[event->group];
@@ -207,6 +225,7 @@ void leads_on_event(struct leads *l, const struct multiraft_event *event)
         lead_open(l, event);
         break;
     case MULTIRAFT_APPLIED:
+        room_tell(l, slot); /* before the next batch: in one tick, a quick disk can fill the reserve */
         put_off_submit(l);
         if (slot->index && event->index >= slot->index)
             entries_go_on(l, slot);
@@ -262,25 +281,11 @@ void leads_flush(struct leads *l, uint64_t now_ms)
             entries_go_on(l, &l->of[i]);
 }
 
-static enum partition_room partition_room_of(const struct multiraft *raft, uint32_t partition)
-{
-    if (multiraft_has_room(raft, partition))
-        return PARTITION_HAS_ROOM;
-    return multiraft_is_majority_full(raft, partition) ? PARTITION_IS_FULL : PARTITION_AWAITS_ROOM;
-}
-
 void leads_tell_room(struct leads *l)
 {
     put_off_submit(l);
-    for (struct lead_slot *slot = l->of; slot < l->of + PARTITIONS_MAX; slot++) {
-        if (!slot->lead.epoch || slot->rows)
-            continue;
-        const enum partition_room room = partition_room_of(raft_of(l), slot->lead.partition);
-        if (room == slot->room)
-            continue;
-        slot->room = room;
-        order_post(l, &(struct order){.what = ORDER_ROOM, .lead = slot->lead, .room = room});
-    }
+    for (struct lead_slot *slot = l->of; slot < l->of + PARTITIONS_MAX; slot++)
+        room_tell(l, slot);
 }
 
 void leads_close(struct leads *l)
