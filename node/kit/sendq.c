@@ -63,6 +63,7 @@ struct slot *ring_push(struct ring *r)
 {
     uint64_t n = r->end - r->first;
     if (!r->v) {
+        /* The first slots do not come from ring_resize(): the path analyzer would see it copy from NULL. */
         r->v = mem_alloc(sizeof *r->v * RING_MIN);
         r->mask = RING_MIN - 1;
     } else if (n == (uint64_t)r->mask + 1) {

@@ -14,8 +14,8 @@ extern const struct api_shape setting_outcome_shape, setting_status_shape;
 
 /* Answers the call, now or later. Takes the state (setting_table.h). */
 void setting_change(struct api_call *c, const char *key, json_t *state);
-/* The same for a change of some keys of a section: a node that overrides only others follows the change.
- * `part` has these keys and then NULL, and outlives the call. */
+/* Like setting_change(), but for some keys of a section: a node that overrides only others follows the
+ * change. `part` has these keys and then NULL, and outlives the call. */
 void setting_change_part(struct api_call *c, const char *key, json_t *state, const char *const *part);
 /* Returns the state for the section in the `value` of the call's body. NULL: the call has failed. */
 json_t *setting_section_of_call(struct api_call *c, const char *key);
