@@ -69,6 +69,7 @@ class OneNode(HistoryCase):
         self.flood(node, "t/door", range(2), 1)
         position = recorded(node, "t/door")[0]["position"]
         self.done(node, "history", "delete", "door")
+        self.flood(node, "t/door", range(2, 3), 1)      # the other history may have recorded both messages before that position
         self.assertTrue(recorded(node, "t/door", "--from", f"@{position}")[0].get("gap"))
 
 
