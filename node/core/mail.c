@@ -70,15 +70,22 @@ static void deferred_drop(void *arg)
 static void deferred_pass(struct shard *sh, void *arg)
 {
     struct deferred_call *d = arg;
+    sh->input_waits_n--;
     mail_push(sh, sh->number, &(struct mail){.kind = MAIL_CALL, .u.fn = d->fn, .drop = free, .arg = d->arg});
     free(d);
 }
 
-/* A turn reads sockets before mail. The call is mailed twice, because a tick takes the mail of its own turn.
- */
+/* The turn that gets this mail has read the sockets (shard_awaits_input()). The call is mailed twice, because
+ * a tick takes the mail of its own turn. */
 void shard_call_after_input(struct shard *sh, void (*fn)(struct shard *sh, void *arg), void *arg)
 {
     struct deferred_call *d = mem_dup(&(struct deferred_call){fn, arg}, sizeof *d);
+    sh->input_waits_n++;
     mail_push(sh, sh->number,
               &(struct mail){.kind = MAIL_CALL, .u.fn = deferred_pass, .drop = deferred_drop, .arg = d});
+}
+
+bool shard_awaits_input(const struct shard *sh)
+{
+    return sh->input_waits_n > 0;
 }

@@ -57,6 +57,8 @@ void shard_dirty_each(struct shard *sh, void (*fn)(struct conn *c));
 
 /* The bag for shard `to`, ownership to the caller; NULL when there is nothing for it. */
 struct mailbag *shard_outbox_take(struct shard *sh, uint32_t to);
+/* Whether the shard's mail to itself must not arrive before the sockets have been read once more. */
+bool shard_awaits_input(const struct shard *sh);
 /* Works the bag off and frees it. */
 void shard_on_mail(struct shard *sh, struct mailbag *bag);
 /* Puts a MAIL_CALL for shard `to` into sh's outbox; to itself: fn is called in the next turn. */

@@ -138,6 +138,7 @@ struct shard {
     uint64_t expiry_cost;        /* since that tick, see session/queue_expiry.c */
     uint64_t patience_ms;        /* no keep alive ends before: the node itself stood still */
     bool has_late_timers;        /* the next turn goes on with the timers of connections */
+    uint32_t input_waits_n;      /* see shard_awaits_input() */
     uint64_t sweep_ms;           /* when the next look for expired retained messages is due */
     uint32_t sweep_n;            /* how far the last one came */
     uint8_t sweep_key[STORE_KEY_MAX];

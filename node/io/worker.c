@@ -165,6 +165,9 @@ static void worker_post(struct worker *w)
     struct io *io = w->io;
 
     for (uint32_t to = 0; to < io->workers_n; to++) {
+        /* A borrower reads no sockets. It leaves this mail to the worker's thread, which does. */
+        if (to == w->number && w->loan.is_borrowed && shard_awaits_input(w->shard))
+            continue;
         struct mailbag *bag = shard_outbox_take(w->shard, to); /* its own: what goes on in the next turn */
         if (bag)
             receivers_post(&io->workers[to].mailbox, bag);

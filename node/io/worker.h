@@ -73,7 +73,7 @@ static inline void stat_add(_Atomic uint64_t *v, uint64_t n)
 /* While the worker's thread waits for sockets, the holder of the lock owns all that this thread owns. */
 struct worker_loan {
     pthread_mutex_t lock;
-    bool is_offered;
+    bool is_offered, is_borrowed;
     int timer_fd;                   /* ends the thread's wait early */
     uint64_t due_ms, store_wake_us; /* the deadlines before the borrower's turn */
 };

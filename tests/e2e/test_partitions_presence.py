@@ -37,6 +37,26 @@ class Presence(VerdictCase):
             self.assertEqual(watcher.recv_publish("last").payload, b"%d" % n)
         watcher.expect_nothing(300)
 
+    def test_a_disconnect_counts_when_its_node_sees_it_together_with_the_takeover(self) -> None:
+        """With four workers, a receiver may run a worker's turn before the worker's thread has read the client's socket."""
+        nodes = self.spread({"node.workers": 4})
+        watcher = self.connected(nodes[2])
+        watcher.subscribe(["last", "will"])
+        for props, clean in ((STORED, False), ([], True)):
+            for n, name in enumerate(IDS * 4):
+                old = self.connected(nodes[0], name, props, clean, {"will": wire.Will("will", b"", qos=1)})
+                new = nodes[1].client()
+                self.addCleanup(new.close)
+                nodes[0].freeze()
+                old.send(wire.publish("last", b"%d" % n), wire.disconnect())
+                new.send(wire.connect(name, clean=clean, props_=props))
+                time.sleep(0.005)       # for the takeover to reach the frozen node
+                nodes[0].thaw()
+                self.assertEqual(new.recv(wire.CONNACK).reason, 0)
+                new.disconnect()
+                self.assertEqual(watcher.recv_publish("last").payload, b"%d" % n)
+        watcher.expect_nothing(300)
+
     def test_a_connect_that_has_waited_ends_no_newer_connection(self) -> None:
         self.needs_covey()
         bridge = netns.Bridge(SUBNET)

@@ -61,6 +61,7 @@ static bool worker_borrow(struct worker *w)
         pthread_mutex_unlock(&w->loan.lock);
         return false;
     }
+    w->loan.is_borrowed = true;
     w->loan.due_ms = shard_due_ms(w->shard);
     w->loan.store_wake_us = w->store_wake_us;
     return true;
@@ -79,7 +80,8 @@ static void loan_wait_shorten(struct worker *w)
 /* False: more mail has come. */
 static bool worker_give_back(struct worker *w)
 {
-    if (!list_is_empty(&w->again) || !list_is_empty(&w->handshakes))
+    w->loan.is_borrowed = false;
+    if (!list_is_empty(&w->again) || !list_is_empty(&w->handshakes) || shard_awaits_input(w->shard))
         mailbox_wake(&w->mailbox);
     else if (shard_due_ms(w->shard) < w->loan.due_ms ||
              (w->store_wake_us && w->store_wake_us != w->loan.store_wake_us))
