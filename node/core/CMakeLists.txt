@@ -134,6 +134,7 @@ covey_library(NAME node_core SOURCES
   partition/key_store.c
   partition/cluster_id.c
   partition/shared_filters.c
+  partition/traffic.c
   partition/parts.c
   partition/lead_check.c
   partition/message.c

@@ -27,8 +27,9 @@ static void peer_info(const struct mesh *m, const struct peer *p, struct mesh_pe
     out->routes_complete = p->take.is_complete;
     out->routes_acked = p->feed.acked;
     out->ring_bytes = p->link.ring_bytes;
-    out->forwarded = p->forwarded + peers_get(&m->view->sent[p->number]);
-    out->received = p->received + peers_get(&m->view->received[p->number]);
+    const struct link_traffic traffic = link_traffic_of(m->node, p->number);
+    out->forwarded = p->forwarded + traffic.sent - p->traffic_before.sent;
+    out->received = p->received + traffic.received - p->traffic_before.received;
     out->resent = p->link.resent;
     out->owed = peers_get(&m->view->owed_n[p->number]);
     out->owed_bytes = peers_get(&m->view->owed_bytes[p->number]);

@@ -7,6 +7,7 @@
 #include "cluster/core/arbiter.h"
 #include "cluster/core/link.h"
 #include "cluster/core/routelog.h"
+#include "node/core/partition/traffic.h"
 #include "node/core/roam/claim.h"
 #include "node/core/roam/forward.h"
 #include "node/core/roam/peers.h"
@@ -90,6 +91,7 @@ struct peer {
     uint32_t wills_round; /* grows when it has told all its wills */
     uint64_t push_pull_ms;
     uint64_t forwarded, received, dropped;
+    struct link_traffic traffic_before; /* of earlier peers that had its number */
 };
 
 /* A set of routes that no longer counts and is swept out of the table piece by piece. */

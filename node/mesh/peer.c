@@ -51,8 +51,7 @@ static struct peer *peer_new(struct mesh *m, uint32_t number, const struct node_
     p->id = *id;
     m->view->ids[number] = *id;
     peers_bit_set(&m->view->members, number, true);
-    __atomic_store_n(&m->view->sent[number], 0, __ATOMIC_RELAXED);
-    __atomic_store_n(&m->view->received[number], 0, __ATOMIC_RELAXED);
+    p->traffic_before = link_traffic_of(m->node, number);
     p->is_dead = true; /* until SWIM or a link says otherwise */
     p->is_bare = true;
     p->slot = p->slot_load = SLOT_NONE;

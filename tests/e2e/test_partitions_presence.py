@@ -128,9 +128,9 @@ class Tools(VerdictCase):
         clients = [self.stored(nodes[0], name) for name in IDS]
         for n in range(15):
             clients[0].publish("news", b"%d" % n, qos=1)
+            self.assertGreaterEqual(sum(member.get("forwarded", 0) for i in range(3) for member in nodes.links(i).values()), n + 1)
         before = connected_at()
         self.assertEqual(len(before), len(IDS))
-        self.assertGreaterEqual(sum(member.get("forwarded", 0) for i in range(3) for member in nodes.links(i).values()), 15)
         time.sleep(1.5)
         self.assertEqual(nodes[2].stop(), 0)
         for client in clients:

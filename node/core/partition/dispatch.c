@@ -163,22 +163,8 @@ static void pauses_end(struct shard *sh)
     }
 }
 
-static void traffic_tell(struct shard *sh)
-{
-    struct partitions *all = sh->partitions;
-    struct peers *peers = &sh->node->peers;
-    for (uint32_t peer = 0; peer < PEERS_MAX; peer++) {
-        if (all->traffic[peer].sent)
-            __atomic_add_fetch(&peers->sent[peer], all->traffic[peer].sent, __ATOMIC_RELAXED);
-        if (all->traffic[peer].received)
-            __atomic_add_fetch(&peers->received[peer], all->traffic[peer].received, __ATOMIC_RELAXED);
-    }
-    memset(all->traffic, 0, sizeof all->traffic);
-}
-
 void partitions_tick(struct shard *sh)
 {
-    traffic_tell(sh);
     pauses_end(sh);
     stale_routes_end(sh);
     if (sh->partitions->outage.is_alone)

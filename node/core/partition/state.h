@@ -8,6 +8,7 @@
 #include "node/core/conn.h"
 #include "node/core/partition/conf.h"
 #include "node/core/partition/stream/state.h"
+#include "node/core/partition/traffic.h"
 #include "node/core/roam/peers.h"
 #include "node/core/session/state.h"
 #include "node/kit/ptrtab.h"
@@ -180,9 +181,7 @@ struct partitions {
         int64_t ahead_ms; /* of this node's clock */
         bool is_known;
     } skews[LINKS];
-    struct {
-        uint64_t sent, received; /* messages in streams and tunnels, since the last tick */
-    } traffic[LINKS];
+    struct link_traffic traffic[LINKS];
     /* While a link was down, leaders may have announced routes that this node lacks. Messages go to these
      * partitions whatever their routes say, as long as they have no leader that could announce them again. */
     uint64_t stale;

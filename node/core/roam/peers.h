@@ -59,8 +59,6 @@ struct peers {
     uint64_t restored_epoch;
     uint64_t owed_n[PEERS_MAX]; /* messages that an earlier release has kept for the peer, see old_debts.h */
     uint64_t owed_bytes[PEERS_MAX];
-    uint64_t sent[PEERS_MAX],
-        received[PEERS_MAX]; /* messages in streams and tunnels; written by the shards */
 };
 
 static inline uint64_t peers_get(const uint64_t *v)
