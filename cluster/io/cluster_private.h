@@ -15,6 +15,7 @@
 #include "cluster/io/inline_turn.h"
 #include "node/mail/mailbox.h"
 #include "node/mail/sockets.h"
+#include "proto/base/counter.h"
 #include "proto/base/list.h"
 
 #include <event2/event.h>
@@ -57,11 +58,7 @@ struct cluster_counters {
     _Atomic uint64_t connections, half_open, seeds;
     _Atomic uint64_t faults[CLUSTER_FAULTS_N];
 };
-/* One writer: a plain load and store will do. */
-static inline void counter_add(_Atomic uint64_t *v, uint64_t n)
-{
-    atomic_store_explicit(v, atomic_load_explicit(v, memory_order_relaxed) + n, memory_order_relaxed);
-}
+/* Like counter_add(), only for the counter's one writer. */
 static inline void counter_sub(_Atomic uint64_t *v, uint64_t n)
 {
     atomic_store_explicit(v, atomic_load_explicit(v, memory_order_relaxed) - n, memory_order_relaxed);

@@ -81,7 +81,7 @@ void relay_report(struct relay *r, enum side to, enum relay_event event, struct 
     snprintf(text, sizeof text, "%s %.*s: %s", to == SIDE_REMOTE ? "out" : "in",
              (int)(topic.n < 100 ? topic.n : 100), (const char *)topic.p, why);
     if (event == RELAY_DROPPED)
-        relay_count(&r->c->counts.dropped[side_other(to)]);
+        plain_counter_add(&r->c->counts.dropped[side_other(to)], 1);
     r->c->on_event(r->c, event, text);
 }
 
@@ -237,7 +237,7 @@ void flight_send(struct relay *r, enum side to, const struct publish *p, const s
         r->sides[to].last_id = p->packet_id;
         flight_begin(r, to, p->packet_id, p->m.qos, m);
     } else {
-        relay_count(&r->c->counts.passed[side_other(to)]);
+        plain_counter_add(&r->c->counts.passed[side_other(to)], 1);
         flight_skip(r, to, p, NULL);
     }
 }
@@ -275,7 +275,7 @@ static void on_acceptance(struct relay *r, enum side to, struct flight *f, enum 
         throttle_on_accepted(&d->throttle, r->now_ms);
     if (f->source_qos) {
         d->accepted++;
-        relay_count(&r->c->counts.passed[side_other(to)]);
+        plain_counter_add(&r->c->counts.passed[side_other(to)], 1);
     }
     if (type == PACKET_PUBACK || f->source_qos != 2) {
         flight_finish(r, to, f);

@@ -8,6 +8,7 @@
 
 #include "node/bridge/echo_filter.h"
 #include "node/bridge/relay.h"
+#include "proto/base/counter.h"
 
 struct flight;
 
@@ -74,11 +75,6 @@ struct relay {
     uint8_t topic[UINT16_MAX], response_topic[UINT16_MAX];
     struct buffer props;
 };
-
-static inline void relay_count(uint64_t *counter)
-{
-    __atomic_store_n(counter, *counter + 1, __ATOMIC_RELAXED);
-}
 
 /* Returns true if a side gets one message at a time, so that the end of its connection names the message. */
 static inline bool relay_is_isolating(const struct relay *r, enum side to)

@@ -134,7 +134,7 @@ static bool flight_retry(struct relay *r, enum side to, struct flight *f)
         return false;
     }
     if (f->retry_ms)
-        relay_count(&r->c->counts.retried[side_other(to)]);
+        plain_counter_add(&r->c->counts.retried[side_other(to)], 1);
     if (f->retry_ms && f->holds_topic)
         return true;
     list_del(&f->link);

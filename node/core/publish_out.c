@@ -254,7 +254,7 @@ static bool publish_own(struct shard *sh, struct conn *c, struct publication *p,
     if (tunnel_unread_bytes(tunnel_of(c)) >= EDGE_CREDIT_BYTES)
         tunnel_unread_charge(tunnel_of(c));
     count_for_conn(sh, c, p, size, how);
-    link_traffic_add(&sh->partitions->traffic[tunnel_of(c)->end.peer].sent, 1);
+    plain_counter_add(&sh->partitions->traffic[tunnel_of(c)->end.peer].sent, 1);
     return true;
 }
 

@@ -85,7 +85,7 @@ static bool stack_new(struct acceptor *a, const struct listener_conf *lc, int fd
 
 static void refuse(struct acceptor *a, int fd, enum io_refusal why)
 {
-    stat_add(&a->refused[why], 1);
+    counter_add(&a->refused[why], 1);
     if (fd >= 0)
         close(fd);
 }
@@ -104,7 +104,7 @@ static void half_open_make_room(struct acceptor *a)
 {
     for (int i = 0; i < WAITS && a->waiting_n >= listener_conf(a->listener)->c.half_open_max; i++) {
         if (!list_is_empty(&a->waiting[i])) {
-            stat_add(&a->refused[IO_REFUSED_HALF_OPEN], 1);
+            counter_add(&a->refused[IO_REFUSED_HALF_OPEN], 1);
             ioconn_cut(container_of(a->waiting[i].next, struct ioconn, u.bare.link));
         }
     }
@@ -191,7 +191,7 @@ static void admit(struct acceptor *a, int fd, const struct sockaddr_storage *add
         if (lc->proxies)
             transport_proxy_guard(ic->transport, on_proxy_source, ic);
     }
-    stat_add(&a->accepted, 1);
+    counter_add(&a->accepted, 1);
     /* The first packet is often here already. Then this connection needs no event for it, and none at all on
      * this worker when its home is another. */
     ioconn_read(ic);
@@ -259,7 +259,7 @@ static void connections_accept(struct acceptor *a, int fd, int left)
         int client;
 
         if (!listener_rate_take(a->listener, a->worker->now_ms)) {
-            stat_add(&a->rate_pauses, 1);
+            counter_add(&a->rate_pauses, 1);
             pause_accepting(a);
             return;
         }

@@ -84,7 +84,7 @@ void ioconn_cut(struct ioconn *ic)
 {
     switch ((enum ioconn_state)ic->state) {
     case IOCONN_WAIT:
-        stat_add(&ic->acceptor->shut_before_connect, 1);
+        counter_add(&ic->acceptor->shut_before_connect, 1);
         wait_unlink(ic);
         break;
     case IOCONN_CORE:
@@ -256,7 +256,7 @@ static void wait_fault(struct ioconn *ic, enum transport_fault fault)
     struct worker *w = ic->worker;
 
     worker_count_fault(w, ic, &ic->u.bare.peer, fault);
-    stat_add(&ic->acceptor->shut_before_connect, 1);
+    counter_add(&ic->acceptor->shut_before_connect, 1);
     wait_unlink(ic);
     /* What a filter has to say (an HTTP status, a TLS alert) is small: a fresh socket takes it. */
     if (transport_shutdown(ic->transport, &w->env) == 0)
@@ -272,7 +272,7 @@ static void wait_more(struct ioconn *ic, const uint8_t *p, size_t n)
 
     if (bytes > WORKER_WAIT_BYTES_MAX || bytes > uploads_budget(&w->uploads) ||
         !ioconn_tail_keep(ic, p, n, 0)) {
-        stat_add(&ic->acceptor->refused[IO_REFUSED_MEMORY], 1);
+        counter_add(&ic->acceptor->refused[IO_REFUSED_MEMORY], 1);
         ioconn_cut(ic);
         return;
     }

@@ -190,7 +190,7 @@ static ssize_t send_all(struct ioconn *ic)
         r = transport_send(ic->transport, ic->fd, &w->env, iov, n);
         if (r < 0)
             return r;
-        stat_add(&w->stats.send_bytes, (uint64_t)r);
+        counter_add(&w->stats.send_bytes, (uint64_t)r);
         outbuf_consume(out, shard_outpool(w->shard), (size_t)r);
         /* The socket is full; asking again would only be told so. */
         if ((size_t)r < all)

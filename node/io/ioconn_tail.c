@@ -151,7 +151,7 @@ ssize_t ioconn_gather(struct ioconn *ic, uint8_t **p, size_t *n)
         *n = had + (size_t)(r > 0 ? r : 0);
     }
     if (r > 0)
-        stat_add(&w->stats.recv_bytes, (uint64_t)r);
+        counter_add(&w->stats.recv_bytes, (uint64_t)r);
     return r;
 }
 

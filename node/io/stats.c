@@ -109,7 +109,7 @@ void worker_count_fault(struct worker *w, const struct ioconn *ic, const struct 
 {
     const char *detail = w->env.fault == f ? w->env.fault_text : NULL;
 
-    stat_add(&w->stats.faults[f], 1);
+    counter_add(&w->stats.faults[f], 1);
     if (f == TRANSPORT_FAULT_TLS_HANDSHAKE || f == TRANSPORT_FAULT_TLS_PLAINTEXT)
         fleet_watch_on_blocked(w->shard, ic->conf->c.settings, peer->address,
                                detail ? detail : "The client does not speak TLS");

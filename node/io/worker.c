@@ -46,7 +46,7 @@ void worker_again(struct worker *w, struct ioconn *ic)
 
 void worker_hand_over(struct worker *w, uint32_t to, struct ioconn *ic)
 {
-    stat_add(&w->stats.handed_over, 1);
+    counter_add(&w->stats.handed_over, 1);
     mailbox_push(&w->io->workers[to].mailbox, MAILBOX_CONN, ic);
 }
 
@@ -194,7 +194,7 @@ static void worker_end_turn(struct worker *w)
     }
     if (unlikely(w->uploads.is_scarce))
         uploads_resume(&w->uploads, ioconn_on_admitted);
-    stat_add(&w->stats.turns, 1);
+    counter_add(&w->stats.turns, 1);
     worker_times_end(w, clock_ms(CLOCK_MONOTONIC_COARSE));
 }
 

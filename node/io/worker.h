@@ -19,6 +19,7 @@
 #include "node/io/memory/uploads.h"
 #include "node/mail/mailbox.h"
 #include "node/mail/sockets.h"
+#include "proto/base/counter.h"
 #include "proto/base/hist.h"
 
 #include <pthread.h>
@@ -64,11 +65,6 @@ struct worker_stats {
     atomic_uint connections;
     atomic_uint half_open;
 };
-/* One writer: a plain load and store will do, without a locked instruction. */
-static inline void stat_add(_Atomic uint64_t *v, uint64_t n)
-{
-    atomic_store_explicit(v, atomic_load_explicit(v, memory_order_relaxed) + n, memory_order_relaxed);
-}
 
 /* While the worker's thread waits for sockets, the holder of the lock owns all that this thread owns. */
 struct worker_loan {

@@ -5,6 +5,8 @@
 /* Counts the messages of streams and tunnels on each link. Each shard has counters of its own, and any thread
  * may add them up. */
 
+#include "proto/base/counter.h"
+
 #include <stdint.h>
 
 struct node;
@@ -12,12 +14,6 @@ struct node;
 struct link_traffic {
     uint64_t sent, received;
 };
-
-/* Only for the shard that owns the counter. */
-static inline void link_traffic_add(uint64_t *counter, uint64_t n)
-{
-    __atomic_store_n(counter, *counter + n, __ATOMIC_RELAXED);
-}
 
 /* The sums of all shards since the node's start, also of earlier peers that had this number. */
 struct link_traffic link_traffic_of(const struct node *n, uint32_t peer);

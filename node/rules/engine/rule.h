@@ -10,6 +10,7 @@
 
 #include "node/rules/engine/failures.h"
 #include "node/rules/sql/plan.h"
+#include "proto/base/counter.h"
 
 struct rule_samples;
 struct rule_sql;
@@ -116,8 +117,7 @@ struct rule_counters {
 };
 static inline void rule_count(struct rule *r, uint32_t shard, enum rule_counter t, uint64_t n)
 {
-    uint64_t *v = &r->counters->rows[shard].v[t];
-    __atomic_store_n(v, __atomic_load_n(v, __ATOMIC_RELAXED) + n, __ATOMIC_RELAXED);
+    plain_counter_add(&r->counters->rows[shard].v[t], n);
 }
 uint64_t rule_counter_sum(const struct rule *r, enum rule_counter t);
 void rule_counters_reset(struct rule *r); /* concurrent increments may be lost */

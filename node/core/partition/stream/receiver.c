@@ -338,7 +338,7 @@ void stream_on_publish(struct shard *sh, const struct shard_message *m)
 {
     struct stream_receiver *in = receiver_find(sh, m);
     struct partition *p = in ? in->partition : NULL;
-    link_traffic_add(&sh->partitions->traffic[m->peer].received, m->kind == MESSAGE_PUBLISH);
+    plain_counter_add(&sh->partitions->traffic[m->peer].received, m->kind == MESSAGE_PUBLISH);
     if (!p || (!partition_holds_messages(p) && list_is_empty(&p->held))) {
         receiver_take(sh, in, m);
         return;

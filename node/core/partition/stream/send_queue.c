@@ -95,7 +95,7 @@ static void entry_send(struct send_queue *q, struct entry *e, bool has_blob)
     e->was_sent |= !out.once;
     if (msg->payload_n > LARGE_BYTES)
         q->busy_until_ms = sh->now_ms + (q->sent_bytes + msg->payload_n) / LARGE_BYTES_A_MS;
-    link_traffic_add(&sh->partitions->traffic[q->end.peer].sent, 1);
+    plain_counter_add(&sh->partitions->traffic[q->end.peer].sent, 1);
 }
 
 /* ---- send queues ---- */

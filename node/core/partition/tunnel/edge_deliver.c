@@ -191,7 +191,7 @@ static bool on_leader_publish(struct edge *e, struct bytes packet, struct cursor
     if (d.how.qos > 2 || !cursor_lenbytes(&body, &m->topic) ||
         (d.how.qos && (!cursor_u16(&body, &d.how.packet_id) || !d.how.packet_id)))
         return true;
-    link_traffic_add(&e->shard->partitions->traffic[e->end.peer].received, 1);
+    plain_counter_add(&e->shard->partitions->traffic[e->end.peer].received, 1);
     if (d.how.qos)
         id_open(e, d.how.packet_id);
     if (!c || !c->session || !e->decides)

@@ -85,7 +85,7 @@ void edge_on_progress(struct edge *e)
 
 static void sent_packet_count(struct edge *e, unsigned type, uint32_t bytes)
 {
-    link_traffic_add(&e->shard->partitions->traffic[e->end.peer].sent, type == PACKET_PUBLISH);
+    plain_counter_add(&e->shard->partitions->traffic[e->end.peer].sent, type == PACKET_PUBLISH);
     e->credit -= bytes;
     e->has_relayed = type != PACKET_PINGREQ;
     e->pings += !e->has_relayed;

@@ -326,8 +326,8 @@ static void input_take(struct tunnel *t, const struct message_judged *m)
 {
     if (input_is_ignored(t, m))
         return;
-    link_traffic_add(&t->conn.shard->partitions->traffic[t->end.peer].received,
-                     m->packet.packet.p[0] >> 4 == PACKET_PUBLISH);
+    plain_counter_add(&t->conn.shard->partitions->traffic[t->end.peer].received,
+                      m->packet.packet.p[0] >> 4 == PACKET_PUBLISH);
     if ((!list_is_empty(&t->input) && !may_pass(t, &m->packet)) || t->conn.read_paused || !packet_feed(t, m))
         input_add(t, m, m->packet.packet.n);
 }
@@ -341,7 +341,7 @@ static void input_part_take(struct tunnel *t, const struct message_packet_part *
     if (input_is_ignored(t, &m->judged))
         return;
     if (!m->offset) {
-        link_traffic_add(&sh->partitions->traffic[t->end.peer].received, 1);
+        plain_counter_add(&sh->partitions->traffic[t->end.peer].received, 1);
         in = input_add(t, &m->judged, m->size);
     } else if (in && in->m.packet.packet.n == m->size && in->missing == m->size - m->offset) {
         bytes_put(in->bytes + m->offset, part);
