@@ -203,9 +203,9 @@ const struct family families[] = {
 
     /* Between nodes. */
     {"cluster.messages.forwarded", "covey_cluster_messages_forwarded_total", NULL, 0,
-     "Messages sent to other nodes."},
+     "Messages sent to other nodes, but not those from or to replicated sessions."},
     {"cluster.messages.received", "covey_cluster_messages_received_total", NULL, 0,
-     "Messages from other nodes."},
+     "Messages from other nodes, but not those from or to replicated sessions."},
     {"cluster.messages.received.unmatched", "covey_cluster_messages_received_unmatched_total", NULL, 0,
      "Messages from other nodes that nobody here has subscribed to any more."},
     {"cluster.messages.dropped.ring_full", "covey_cluster_messages_dropped_total", NULL, 0,
