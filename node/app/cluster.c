@@ -32,6 +32,7 @@ static void mesh_conf_of(struct mesh_conf *out, const struct config *conf)
     out->name = conf->node.name;
     out->cluster = c->name;
     out->mqtt_address = c->mqtt_address;
+    out->serves_without_majority = c->without_majority == WITHOUT_MAJORITY_SERVE;
     out->ring_bytes_max = c->ring_size;
     out->ping_ms = (uint32_t)c->ping_interval_ms;
     out->silent_ms = (uint32_t)c->silence_ms;

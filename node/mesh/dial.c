@@ -11,6 +11,7 @@
  * known yet. The node with the smaller id calls; the other one does too when that takes too long. */
 
 enum { DIAL_WAIT_MAX_MS = 10000, CALLED_MS = 2000, KNOCK_MS = 10000, ALONE_MS = 10000, ATTEMPT_MS = 5000 };
+_Static_assert(2 * ATTEMPT_MS + DIAL_WAIT_MAX_MS <= DIAL_ROUND_MS, "a failed call, the wait, and the next");
 
 struct seed {
     struct net_addr addr;
@@ -154,10 +155,15 @@ void dial_is_over(struct mesh *m, const struct net_addr *a)
             m->peers[i]->is_called = false;
 }
 
-static bool peer_is_due(const struct mesh *m, const struct peer *p)
+bool dial_expects(const struct mesh *m, const struct peer *p)
 {
     const struct member *mb = members_find(m->members, &p->id);
-    if (p->wire || !p->addr.port || m->now_ms < p->dial_ms || !mb || mb->state == MEMBER_LEFT)
+    return mb && mb->state != MEMBER_LEFT;
+}
+
+static bool peer_is_due(const struct mesh *m, const struct peer *p)
+{
+    if (p->wire || !p->addr.port || m->now_ms < p->dial_ms || !dial_expects(m, p))
         return false;
     bool is_caller = node_id_cmp(&m->conf.id, &p->id) < 0;
     return (is_caller || m->now_ms - p->unlinked_ms >= CALLED_MS) && !is_called(m, &p->addr);

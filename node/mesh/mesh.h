@@ -47,10 +47,11 @@ struct mesh_conf {
     struct cluster_id cluster_id;                               /* as stored */
     void (*restart)(void *ctx, const struct mesh_restart *how); /* may be NULL */
     void *restart_ctx;
-    struct node_id former_id;  /* that the last run has given up with its outdated store; else zeros */
-    struct net_addr advertise; /* where others reach us, UDP and TCP */
-    const char *mqtt_address;  /* host:port for Server Reference; "": none */
-    bool has_seeds;            /* there are others, perhaps: see mesh_seeds_set() */
+    struct node_id former_id;     /* that the last run has given up with its outdated store; else zeros */
+    struct net_addr advertise;    /* where others reach us, UDP and TCP */
+    const char *mqtt_address;     /* host:port for Server Reference; "": none */
+    bool has_seeds;               /* there are others, perhaps: see mesh_seeds_set() */
+    bool serves_without_majority; /* cluster.without_majority: serve */
     struct members_conf members;
     uint64_t seed;
     uint64_t ring_bytes_max;  /* unacknowledged bytes of one link; 64 MiB */

@@ -24,6 +24,7 @@ enum {
     SLOT_NONE = 0xff,
     FLUSH_BYTES_MAX = 512 << 10, /* of route pages and deltas for one peer in one turn */
     ROUTE_BODY_MAX = 128 << 10,
+    DIAL_ROUND_MS = 20000, /* within which a member that can be reached is linked again */
 };
 
 /* Another node, from when it is first heard of until it is forgotten. */
@@ -89,6 +90,7 @@ struct peer {
     uint64_t told;        /* it has announced all that it holds to the arbiters among the members with this
                              sum; 0: not in this conversation */
     uint32_t wills_round; /* grows when it has told all its wills */
+    uint64_t doubted_until_ms; /* its death is not believed before then, see wills.c */
     uint64_t push_pull_ms;
     uint64_t forwarded, received, dropped;
     struct link_traffic traffic_before; /* of earlier peers that had its number */
@@ -287,6 +289,8 @@ void dial_describe(struct mesh *m, struct mesh_info *out);
 void dial_is_over(struct mesh *m, const struct net_addr *a);
 void dial_fini(struct mesh *m);
 bool dial_has_others(const struct mesh *m);
+/* Whether the peer is a member that has not left, and so may be running behind a broken link. */
+bool dial_expects(const struct mesh *m, const struct peer *p);
 
 /* ---- routes_sync.c -------------------------------------------------------------------------------- */
 void routes_sync_init(struct mesh *m);

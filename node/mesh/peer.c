@@ -282,9 +282,8 @@ void peer_on_reset(struct mesh *m, struct peer *p)
 /* A partition is never silent: who was away, for how long, and what applied meanwhile. */
 static void partition_note(struct mesh *m, const struct peer *p)
 {
-    const struct member *mb = members_find(m->members, &p->id);
     uint64_t away_ms = m->now_ms - p->unlinked_ms;
-    if (!mb || mb->state == MEMBER_LEFT || !p->epoch)
+    if (!dial_expects(m, p) || !p->epoch)
         return;
     m->partitions++;
     MESH_COUNT(m, PARTITIONS);

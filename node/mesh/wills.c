@@ -19,7 +19,10 @@
  * the node when it is back, which has the same will on its disk, and perhaps the client still connected.
  *
  * A node tells all its wills again whenever who looks after what has changed. What it has not told again by
- * then is not there any more. What it leaves to somebody else since is dropped here. */
+ * then is not there any more. What it leaves to somebody else since is dropped here.
+ *
+ * A keeper in a minority is more likely cut off than the others are dead. Unless it is to serve without a
+ * majority, it publishes nothing until it has left the minority, and has called the others again. */
 
 enum {
     GRACE_MS = 1000, /* after a death: until all have told what they hold */
@@ -322,7 +325,8 @@ static void due(struct mesh *m, struct kept *k)
 {
     struct bytes id = id_of(k), record = bytes_of(k->record, k->record_n);
     const struct node_id *arbiter = ids_arbiter(m, id);
-    if (m->now_ms < m->settle_ms) {
+    const struct peer *holder = peer_find(m, &k->holder);
+    if (m->now_ms < m->settle_ms || (holder && m->now_ms < holder->doubted_until_ms)) {
         wheel_set(&m->wills->wheel, &k->timer, m->now_ms + AGAIN_MS);
         return;
     }
@@ -339,9 +343,37 @@ static void due(struct mesh *m, struct kept *k)
     over(m, k);
 }
 
+/* Counts links, not deaths: a node that is cut off loses all links at once, but sees the others die one by
+ * one. A member that has left is on neither side. */
+static bool is_in_minority(const struct mesh *m)
+{
+    uint32_t reached = 1, missing = 0;
+    for (uint32_t i = 0; i < m->peers_end; i++) {
+        const struct peer *p = m->peers[i];
+        if (peer_is_reachable(p))
+            reached++;
+        else if (p && dial_expects(m, p))
+            missing++;
+    }
+    return reached < missing;
+}
+
+static void doubts_update(struct mesh *m)
+{
+    const bool doubts = !m->conf.serves_without_majority && is_in_minority(m);
+    for (uint32_t i = 0; i < m->peers_end; i++) {
+        struct peer *p = m->peers[i];
+        if (peer_is_reachable(p))
+            p->doubted_until_ms = 0;
+        else if (p && doubts)
+            p->doubted_until_ms = m->now_ms + DIAL_ROUND_MS;
+    }
+}
+
 void wills_step(struct mesh *m)
 {
     struct wheel_timer *t;
+    doubts_update(m);
     for (unsigned i = 0; i < STEP_MAX && (t = wheel_pop(&m->wills->wheel, m->now_ms)); i++)
         due(m, container_of(t, struct kept, timer));
 }

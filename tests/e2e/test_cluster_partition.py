@@ -25,8 +25,8 @@ def tearDownModule():
 
 
 class Partition(ClusterCase):
-    def partable(self):
-        nodes = Cluster(3, {"cluster.probe_interval": "500ms"}, bridge=bridge)
+    def partable(self, settings=None):
+        nodes = Cluster(3, {"cluster.probe_interval": "500ms", **(settings or {})}, bridge=bridge)
         self.addCleanup(nodes.remove)
         self.addCleanup(self._show_logs, nodes)
         return nodes
@@ -84,6 +84,19 @@ class Partition(ClusterCase):
         for qos, among in ((1, (0, 1)), (2, range(3))):     # any leader may change after a cut, so QoS 1 comes first
             numbers = self.across_a_short_cut(nodes, self.publisher_led_by(nodes, among), qos)
             self.assertEqual(numbers.got, sorted(set(numbers.got)))
+
+    def test_a_node_that_is_cut_off_publishes_no_wills_of_the_others(self):
+        nodes, topic = self.partable({"cluster.without_majority": "auto", "node.workers": 4}), unique()
+        watchers = [self.connected(node) for node in nodes]
+        for watcher in watchers:
+            watcher.subscribe(topic, 1)
+        lamps = [self.connected(nodes[i % 2], unique("c"), connect={"will": Will(topic, b"offline", 1)}) for i in range(20)]
+        self.part(nodes, 2)
+        watchers[2].expect_nothing(3000)     # a dead node's wills are due after a second
+        self.heal(nodes, 2)
+        watchers[2].expect_nothing(3000)
+        for client in (*lamps, *watchers):
+            self.assertEqual(client.barrier(), [])
 
     def test_both_sides_go_on_and_heal(self):
         nodes, topic, client_id = self.partable(), unique(), unique("c")

@@ -7,7 +7,7 @@
 
 /* Wills of clean clients whose node is gone: published once, by whoever sees that the client is gone, too. */
 
-enum { HOME = 1, DEAD_MS = 40000, BACK_MS = 15000 };
+enum { HOME = 1, DEAD_MS = 40000, BACK_MS = 15000, LAMPS = 8 };
 
 struct scene {
     struct actor *lamp;    /* at HOME */
@@ -168,16 +168,9 @@ static void its_node_is_cut_off(struct stage *s)
     expect_wills(s, &sc, 1, "the node is heard again");
 }
 
-/* Another node has it since that one is back, and hears that it is over. */
-static void its_keeper_is_back(struct stage *s)
+/* So many lamps that each of the other nodes is the keeper of some. */
+static void lamps_connect(struct stage *s, struct actor *lamps[LAMPS])
 {
-    enum { LAMPS = 8, SECOND = 2 };
-    struct scene sc = {.watcher = actor_new(s, "watcher")};
-    struct actor *lamps[LAMPS];
-    actor_connect(sc.watcher, 0, true);
-    actor_subscribe(sc.watcher, "lamp/gone", 1);
-    world_down(s->world, SECOND);
-    stage_run(s, DEAD_MS);
     for (uint32_t i = 0; i < LAMPS; i++) {
         char id[8];
         snprintf(id, sizeof id, "lamp%u", i);
@@ -185,6 +178,83 @@ static void its_keeper_is_back(struct stage *s)
         lamps[i]->will_topic = "lamp/gone";
         actor_connect(lamps[i], HOME, true);
     }
+}
+
+static struct scene scene_of_lamps(struct stage *s, struct actor *lamps[LAMPS])
+{
+    struct scene sc = {.watcher = actor_new_local(s, "watcher")};
+    actor_connect(sc.watcher, 0, true);
+    actor_subscribe(sc.watcher, "lamp/gone", 1);
+    lamps_connect(s, lamps);
+    stage_run(s, 1000);
+    return sc;
+}
+
+/* The keeper takes both other nodes for dead, and then meets them one after the other. */
+static void its_keeper_is_cut_off(struct stage *s)
+{
+    struct actor *lamps[LAMPS];
+    struct scene sc = scene_of_lamps(s, lamps);
+    node_part(s, 0);
+    stage_run(s, DEAD_MS + world_random(s->world, 10000));
+    expect_wills(s, &sc, 0, "the keeper is cut off");
+    world_heal(s->world);
+    stage_run(s, DEAD_MS);
+    expect_wills(s, &sc, 0, "the keeper is back");
+    for (uint32_t i = 0; i < LAMPS; i++)
+        if (!lamps[i]->pipe)
+            stage_fail(s, "lamp %u of a healthy node was disconnected", i);
+}
+
+/* Node 2 is gone, so node 0 has the copies of all wills. Then it is left alone. */
+static struct scene scene_of_a_survivor(struct stage *s)
+{
+    struct actor *lamps[LAMPS];
+    stage_run(s, DEAD_MS);
+    struct scene sc = scene_of_lamps(s, lamps);
+    world_down(s->world, HOME);
+    stage_run(s, DEAD_MS);
+    return sc;
+}
+
+static void its_keeper_waits_for_a_majority(struct stage *s)
+{
+    world_down(s->world, 2);
+    struct scene sc = scene_of_a_survivor(s);
+    expect_wills(s, &sc, 0, "the keeper is alone");
+    world_up(s->world, 2, WORLD_SAME_ADDRESS);
+    stage_run(s, DEAD_MS);
+    expect_wills(s, &sc, LAMPS, "the keeper has a majority");
+}
+
+static void its_keeper_serves_alone(struct stage *s)
+{
+    s->world->serves = true;
+    world_crash(s->world, 0, s->world->nodes[0].shards);
+    stage_whole(s);
+    world_down(s->world, 2);
+    struct scene sc = scene_of_a_survivor(s);
+    expect_wills(s, &sc, LAMPS, "the keeper is alone");
+}
+
+static void its_keeper_knows_who_has_left(struct stage *s)
+{
+    world_stop(s->world, 2);
+    struct scene sc = scene_of_a_survivor(s);
+    expect_wills(s, &sc, LAMPS, "the keeper is one of two members");
+}
+
+/* Another node has it since that one is back, and hears that it is over. */
+static void its_keeper_is_back(struct stage *s)
+{
+    enum { SECOND = 2 };
+    struct scene sc = {.watcher = actor_new(s, "watcher")};
+    struct actor *lamps[LAMPS];
+    actor_connect(sc.watcher, 0, true);
+    actor_subscribe(sc.watcher, "lamp/gone", 1);
+    world_down(s->world, SECOND);
+    stage_run(s, DEAD_MS);
+    lamps_connect(s, lamps);
     world_up(s->world, SECOND, WORLD_SAME_ADDRESS);
     stage_whole(s);
     stage_run(s, 3000);
@@ -233,6 +303,10 @@ static const struct scenario scenarios[] = {
     {"it_comes_back_elsewhere", it_comes_back_elsewhere, 3},
     {"its_node_is_cut_off", its_node_is_cut_off, 3},
     {"its_keeper_has_no_memory", its_keeper_has_no_memory, 3},
+    {"its_keeper_is_cut_off", its_keeper_is_cut_off, 3},
+    {"its_keeper_waits_for_a_majority", its_keeper_waits_for_a_majority, 3},
+    {"its_keeper_serves_alone", its_keeper_serves_alone, 3},
+    {"its_keeper_knows_who_has_left", its_keeper_knows_who_has_left, 3},
     {"its_keeper_is_back", its_keeper_is_back, 3},
     {"it_comes_before_what_follows", it_comes_before_what_follows, 3},
 };

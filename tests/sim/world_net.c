@@ -35,6 +35,7 @@ void net_mesh_start(struct world_node *n)
     mc.cluster = "sim";
     mc.mqtt_address = "";
     mc.has_seeds = true;
+    mc.serves_without_majority = w->serves;
     mc.advertise = n->addr;
     mc.seed = world_random(w, UINT64_MAX) | 1;
     mc.log = &n->log;
