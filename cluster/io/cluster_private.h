@@ -58,11 +58,6 @@ struct cluster_counters {
     _Atomic uint64_t connections, half_open, seeds;
     _Atomic uint64_t faults[CLUSTER_FAULTS_N];
 };
-/* Like counter_add(), only for the counter's one writer. */
-static inline void counter_sub(_Atomic uint64_t *v, uint64_t n)
-{
-    atomic_store_explicit(v, atomic_load_explicit(v, memory_order_relaxed) - n, memory_order_relaxed);
-}
 
 struct cluster_io {
     struct cluster_io_conf conf;
