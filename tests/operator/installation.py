@@ -70,6 +70,11 @@ def _own_row(row: dict[str, Any], node: Node) -> dict[str, Any] | None:
     return own and {**row, **own, **(own["status"] if isinstance(own.get("status"), dict) else {})}
 
 
+def _is_of_one_node(row: dict[str, Any]) -> bool:
+    """Whether the row is a key in which nodes may differ. A cluster setting is the same on all."""
+    return row.get("key", "").startswith(("node.", "cluster.")) and row.get("from") != "cluster"
+
+
 class Installation:
     def __init__(self, folder: str, program: str, settings: dict[str, Any], acl: str = "", disk_mb: int = 0) -> None:
         """settings, acl: what the nodes' files have besides what the steps need. No step replaces these settings.
@@ -181,7 +186,7 @@ class Installation:
         data = json.loads(text.partition(b"\n")[0])     # further lines name the nodes that have not answered
         rows = [_own_row(row, node) for row in (data.get("data", [data]) if isinstance(data, dict) else data)]
         return [json.dumps([row.get(field) for field in fields.split()], sort_keys=True).replace(node.folder, "")
-                for row in rows if row and not row.get("key", "").startswith(("node.", "cluster."))]
+                for row in rows if row and not _is_of_one_node(row)]
 
     async def tables(self, *names: str) -> Tables:
         """As each running node has them. Without names, all of them."""
