@@ -141,15 +141,16 @@ struct conn {
     char *username;        /* NULL: none */
     struct credential credential;
     uint64_t recv_packets, recv_bytes, send_packets, send_bytes;
-    struct traffic traffic;   /* of PUBLISH packets */
-    uint32_t keep_alive_ms;   /* 0: none; already multiplied */
-    uint32_t packet_size_max; /* the client's; 0: none */
-    uint32_t traced;          /* numbers of traces of it, a bit each, see trace.h */
-    uint8_t state;            /* enum conn_state */
-    uint8_t version;          /* enum mqtt_version */
-    uint8_t end;              /* enum conn_end */
-    uint8_t will_asked;       /* enum hook_outcome, see gate_ask.h */
-    uint8_t review_round;     /* reviews.round when its login began */
+    struct traffic traffic;    /* of PUBLISH packets */
+    uint32_t keep_alive_ms;    /* 0: none; already multiplied */
+    uint32_t packet_size_max;  /* the client's; 0: none */
+    uint32_t traced;           /* numbers of traces of it, a bit each, see trace.h */
+    uint8_t state;             /* enum conn_state */
+    uint8_t version;           /* enum mqtt_version */
+    uint8_t end;               /* enum conn_end */
+    uint8_t will_asked : 6;    /* enum hook_outcome, see gate_ask.h */
+    uint8_t will_asked_of : 2; /* who has said that, see proto/record/grantors.h */
+    uint8_t review_round;      /* reviews.round when its login began */
     uint8_t problem_info : 1;
     uint8_t read_paused : 1;   /* the I/O layer must not read */
     uint8_t write_blocked : 1; /* set by the I/O layer: the socket would not take more; cleared by it too */

@@ -149,7 +149,8 @@ void connect_reopen(struct conn *c, const struct connect *k, struct session *s)
                            own_rights_equal(&stored, &now) &&
                            (!verification_of(c)->verifier ||
                             bytes_eq(gate_ident_verifier(s->ident), bytes_str(verification_of(c)->verifier)));
-    s->will_granted |= c->will_asked == HOOK_SAID_ALLOW || c->will_asked == HOOK_RECALLED;
+    if (c->will_asked == HOOK_SAID_ALLOW || c->will_asked == HOOK_RECALLED)
+        s->will_grantors |= c->will_asked_of;
     gate_on_attach(s, c, edge_of(c));
     verification_end(c);
     session_link(s, c);
@@ -270,7 +271,7 @@ static void session_take_settings(struct session *s, struct conn *c, const struc
     free(s->mount);
     s->mount = mount;
     will_renew(s, k);
-    s->will_granted = is_will_granted;
+    s->will_grantors = is_will_granted ? c->will_asked_of : 0;
     gate_on_attach(s, c, edge_of(c));
     verification_end(c);
     s->since_ms = 0; /* its record says that it is online */

@@ -227,7 +227,7 @@ struct told_permit_filter {
                                     UNSUBSCRIBE it has nothing else */
     const char *text;            /* of a refusal */
     bool is_settled;             /* the rules need not be asked */
-    bool is_granted;             /* as of gate_subscribe() */
+    uint8_t grantors;            /* as of gate_subscribe() */
 };
 /* Asked of each message that is about to be sent to a client, before it is put into its queue and when it
  * leaves that. With ANSWER_LATER it waits there, until session_pump() is called. */

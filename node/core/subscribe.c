@@ -94,10 +94,10 @@ static bool is_as_before(const struct subscription *sub, const struct subscripti
 {
     return sub->id == before->id && sub->qos == before->qos &&
            sub->retain_handling == before->retain_handling && sub->no_local == before->no_local &&
-           sub->retain_as_published == before->retain_as_published && sub->is_granted == before->is_granted;
+           sub->retain_as_published == before->retain_as_published && sub->grantors == before->grantors;
 }
 
-enum reason session_subscribe(struct session *s, struct subscribe_item *item, uint32_t id, enum granted_by by,
+enum reason session_subscribe(struct session *s, struct subscribe_item *item, uint32_t id, uint8_t grantors,
                               const char **text)
 {
     struct topic_filter f;
@@ -120,7 +120,7 @@ enum reason session_subscribe(struct session *s, struct subscribe_item *item, ui
             return RC_QUOTA_EXCEEDED;
     }
     const struct subscription before = *sub;
-    subscription_grant(sub, by == GRANTED_BY_OTHERS);
+    subscription_grant(sub, grantors);
     sub->id = id; /* an existing subscription takes the new options [MQTT-3.8.4-3] */
     sub->qos = item->qos < set->qos_max ? item->qos : set->qos_max; /* [MQTT-3.2.2-10] */
     sub->retain_handling = item->retain_handling;

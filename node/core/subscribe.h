@@ -17,10 +17,8 @@ enum reason filter_judge(const struct session *s, struct bytes text, struct topi
 /* The session's subscriptions, including its readers of histories. */
 uint32_t session_subscriptions_count(const struct session *s);
 
-/* Who allows it; others are the authorization server, and the operator. */
-enum granted_by { GRANTED_BY_RULES, GRANTED_BY_OTHERS };
 /* Both answer the code for SUBACK or UNSUBACK; *text (may be set) says why not. */
-enum reason session_subscribe(struct session *s, struct subscribe_item *item, uint32_t id, enum granted_by by,
+enum reason session_subscribe(struct session *s, struct subscribe_item *item, uint32_t id, uint8_t grantors,
                               const char **text);
 enum reason session_unsubscribe(struct session *s, struct bytes filter, const char **text);
 /* Holds the CONNACK back until the other nodes know this filter, which the session has got while it

@@ -194,7 +194,7 @@ static struct filter_verdict filter_decide(struct conn *c, const struct resolved
 {
     struct filter_verdict v = {.is_reader = f->is_reader && session_may_read_histories(c->session)};
     item->filter = f->text;
-    v.denied = ruling_filter(c, f, item, &v.is_granted);
+    v.denied = ruling_filter(c, f, item, &v.grantors);
     c->outcomes |= v.denied ? CONN_SUBSCRIBE_DENIED : CONN_SUBSCRIBED;
     if (c->shard->gate.acl)
         TELL(c->shard, authorized, .session = c->session, .topic = item->filter, .denied = v.denied);
@@ -293,7 +293,7 @@ static bool reader_take(struct conn *c, const struct subscribe_item *given,
         return filter_refuse(c, inner->filter, b, RC_NOT_AUTHORIZED, JOURNAL_SUBSCRIBE_DENIED);
     }
     if (code == RC_SUCCESS)
-        code = history_reader_add(s, given->filter, inner, id, v.is_granted, b, &b->text);
+        code = history_reader_add(s, given->filter, inner, id, v.grantors, b, &b->text);
     if (code >= RC_UNSPECIFIED_ERROR)
         return filter_refuse(c, given->filter, b, code, JOURNAL_SUBSCRIBE_REFUSED);
     if (is_new && session_is_persistent(s))
@@ -313,7 +313,7 @@ static void verdict_correct(struct session *s, struct bytes given, struct subscr
     if (!sub)
         return;
     item->filter = given;
-    *v = (struct filter_verdict){.is_granted = sub->is_granted};
+    *v = (struct filter_verdict){.grantors = sub->grantors};
 }
 
 /* One filter of a SUBSCRIBE. False: the connection is closing. */
@@ -336,8 +336,7 @@ static bool filter_take(struct conn *c, struct subscribe_item *item, uint32_t id
     bool is_open =
         unlikely(item->filter.n && item->filter.p[0] == '$') && is_fresh_exclusive(s, item->filter);
     uint32_t put = session_persist(s)->subs_put;
-    enum reason code =
-        session_subscribe(s, item, id, v.is_granted ? GRANTED_BY_OTHERS : GRANTED_BY_RULES, &b->text);
+    enum reason code = session_subscribe(s, item, id, v.grantors, &b->text);
     if (code >= RC_UNSPECIFIED_ERROR)
         return filter_refuse(c, item->filter, b, code, JOURNAL_SUBSCRIBE_REFUSED);
     if (is_open)

@@ -17,13 +17,13 @@ struct subscription {
     uint32_t id;    /* Subscription Identifier, 0: none */
     uint32_t slot;  /* place in the route's list */
     uint32_t index; /* place in the session's array */
-    uint8_t qos;
-    uint8_t stored_in; /* the batch that has its record, see persist_has_sub(); 0: none */
+    uint8_t qos : 2;
+    uint8_t grantors : 2; /* see proto/record/grantors.h */
+    uint8_t stored_in;    /* the batch that has its record, see persist_has_sub(); 0: none */
     uint8_t retain_handling : 2;
     uint8_t no_local : 1;
     uint8_t retain_as_published : 1;
     uint8_t is_contested : 1; /* see exclusive.h */
-    uint8_t is_granted : 1;   /* the authorization server has allowed it, no rule */
     uint8_t is_replayed : 1;  /* it is still to get retained messages */
     uint8_t is_kept : 1;      /* it counts in share.kept */
     uint8_t pass;             /* see gate.h; 0: not yet held against the ACL */

@@ -102,7 +102,8 @@ static Covey__Record__Session session_message(const struct record_session *r, st
     m.reports_loss = r->reports_loss;
     m.owner_proof = r->owner_proof;
     m.cert_name = data_of(r->cert_name);
-    m.is_will_granted = r->is_will_granted;
+    m.is_will_granted = r->will_grantors != 0;
+    m.sole_will_grantor = grantors_sole(r->will_grantors);
     m.is_fresh = r->is_fresh;
     m.may_lack_subs = r->may_lack_subs;
     m.is_dormant = r->is_dormant;
@@ -154,7 +155,7 @@ bool record_session_read(struct record_session *r, struct bytes b)
         .reports_loss = m->reports_loss,
         .owner_proof = m->owner_proof,
         .cert_name = bytes_from(m->cert_name),
-        .is_will_granted = m->is_will_granted,
+        .will_grantors = grantors_read(m->is_will_granted, m->sole_will_grantor),
         .is_fresh = m->is_fresh,
         .may_lack_subs = m->may_lack_subs,
         .is_dormant = m->is_dormant,
@@ -251,7 +252,8 @@ static Covey__Record__Subscription sub_message(const struct record_sub *r, struc
     m.group = data_of(r->group);
     m.id = r->id;
     m.options = (uint32_t)(r->qos | r->no_local << 2 | r->retain_as_published << 3 | r->retain_handling << 4 |
-                           r->is_granted << 6);
+                           (r->grantors != 0) << 6);
+    m.sole_grantor = grantors_sole(r->grantors);
     if (r->replay.is_due)
         replay_message(m.replay = &parts->replay, &r->replay);
     if (r->reader.history.n)
@@ -286,7 +288,7 @@ bool record_sub_read(struct record_sub *r, struct bytes b)
         .no_local = m->options >> 2 & 1,
         .retain_as_published = m->options >> 3 & 1,
         .retain_handling = m->options >> 4 & 3,
-        .is_granted = m->options >> 6 & 1,
+        .grantors = grantors_read(m->options >> 6 & 1, m->sole_grantor),
         .replay = replay_from(m->replay),
         .reader = reader_from(m->reader),
         .held = m,

@@ -6,6 +6,7 @@
  * grow new fields. */
 
 #include "proto/mqtt/msg.h"
+#include "proto/record/grantors.h"
 
 /* What is known of a session's names. */
 enum owner_proof {
@@ -44,16 +45,17 @@ struct record_session {
     uint64_t connected_ms;     /* of a replicated session that is online; 0: not known */
     struct msg *will;          /* NULL: none */
     uint32_t will_delay_s;
-    struct bytes mountpoint;        /* n 0: none */
-    uint64_t stamp;                 /* of the claim, see node/core/roam/claim.h; 0: none */
-    uint64_t connection;            /* of a replicated session: the id of its last connection */
-    uint32_t owner_proof;           /* enum owner_proof, or one of a later version */
-    struct bytes cert_name;         /* n 0: none */
-    bool reports_loss;              /* see session_report_loss() */
-    bool is_will_granted, is_fresh; /* as in struct session */
-    bool may_lack_subs;             /* as in struct session; a salvage sets it too */
-    bool is_dormant;                /* as in struct session */
-    bool is_orphaned;               /* as in struct session */
+    struct bytes mountpoint; /* n 0: none */
+    uint64_t stamp;          /* of the claim, see node/core/roam/claim.h; 0: none */
+    uint64_t connection;     /* of a replicated session: the id of its last connection */
+    uint32_t owner_proof;    /* enum owner_proof, or one of a later version */
+    struct bytes cert_name;  /* n 0: none */
+    bool reports_loss;       /* see session_report_loss() */
+    uint8_t will_grantors;   /* as in struct session */
+    bool is_fresh;           /* as in struct session */
+    bool may_lack_subs;      /* as in struct session; a salvage sets it too */
+    bool is_dormant;         /* as in struct session */
+    bool is_orphaned;        /* as in struct session */
     struct record_identity identity;
     struct record_history history;
     void *held; /* when read: what the views are in */
@@ -84,7 +86,7 @@ struct record_sub {
     uint8_t retain_handling;
     bool no_local;
     bool retain_as_published;
-    bool is_granted; /* by the authorization server, not by rules */
+    uint8_t grantors; /* see grantors.h */
     struct record_replay replay;
     struct record_reader reader;
     void *held;

@@ -185,10 +185,19 @@ CODEC verify_codec(struct codec *c, struct message_verify *m)
     body_rest(c, &m->verifier);
 }
 
+CODEC code_grantors(struct codec *c, uint8_t *v)
+{
+    enum { GRANTED = 2, SOLE_SHIFT = 2 };
+    if (c->pass == CODEC_READ)
+        *v = grantors_read(c->code & GRANTED, c->code >> SOLE_SHIFT & GRANTOR_ANY);
+    else if (*v)
+        c->code |= (uint8_t)(GRANTED | grantors_sole(*v) << SOLE_SHIFT);
+}
+
 CODEC packets_codec(struct codec *c, struct message_packets *m)
 {
     code_flag(c, 1, &m->has_more_retained);
-    code_flag(c, 2, &m->has_granted);
+    code_grantors(c, &m->grantors);
     number_u64(c, &m->passed);
     body_rest(c, &m->packets);
 }

@@ -15,6 +15,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
+#include "proto/record/grantors.h"
 #include "proto/rpc/publish_entry.h"
 
 enum { PARTITIONS_MAX = 64 };
@@ -197,7 +198,7 @@ struct message_verify {
 };
 struct message_packets {
     bool has_more_retained;
-    bool has_granted; /* as in struct session */
+    uint8_t grantors; /* as in struct session */
     uint64_t passed;  /* the highest queue number among the packets so far */
     struct bytes packets;
 };

@@ -232,7 +232,7 @@ static void subscriptions_judge(struct topic_trial *p, const struct session *s)
 {
     bool has_lost = false;
     for (uint32_t i = 0; i < s->subs_n && p->tries_left; i++) {
-        p->is_granted = s->subs[i]->is_granted;
+        p->is_granted = gate_honours(&s->shard->gate, s->subs[i]->grantors);
         const struct resolved_filter f =
             filter_resolve_stored(s, bytes_str(""), route_filter(s->subs[i]->route));
         has_lost |= topic_trial_subscription(p, s->subs[i]->qos, &f);
@@ -240,7 +240,7 @@ static void subscriptions_judge(struct topic_trial *p, const struct session *s)
     for (const struct history_reader *r = history_readers_of(s); r && p->tries_left; r = r->next) {
         const struct resolved_filter f =
             filter_resolve_stored(s, bytes_of(r->subscribed.p, r->prefix_n), r->query.filter);
-        p->is_granted = r->is_granted;
+        p->is_granted = gate_honours(&s->shard->gate, r->grantors);
         topic_trial_subscription(p, r->qos, &f);
     }
     if (has_lost && s->q && !s->conn)
@@ -256,7 +256,7 @@ static void will_judge(struct topic_trial *p, const struct known_client *k)
     const struct session *s = k->session;
     const struct msg *m = s->will->msg;
     const struct bytes topic = mount_off(s->mount, delayed_topic(msg_topic(m), own_time_clock(s->shard)));
-    p->is_granted = s->will_granted;
+    p->is_granted = gate_honours(&s->shard->gate, s->will_grantors);
     if (topic_trial_use(p, "will", acl_request(ACL_PUBLISH, m->qos, m->retain), topic) && !k->is_refused)
         trial_count(p->trial, ROW_REFUSED, k->client.who.listener);
 }

@@ -356,18 +356,18 @@ const char *gate_publish(struct shard *sh, struct session *s, const struct match
 }
 
 const char *gate_subscribe(struct shard *sh, struct session *s, const struct resolved_filter *f, unsigned qos,
-                           bool *is_granted)
+                           uint8_t *grantors)
 {
     bool is_whole;
     uint64_t until_ms;
-    *is_granted = false;
+    *grantors = 0;
     if (!sh->gate.acl || !f->topics.n) /* refused for its form */
         return NULL;
     struct verdict verdict = gate_judge_filter(sh, s, acl_request(ACL_SUBSCRIBE, qos, false), f, &is_whole);
     if (unlikely(sh->gate.asks.ops != NULL) && verdict.is_open) {
         uint8_t kind = gate_kind(&sh->gate, ACL_SUBSCRIBE, qos, false);
         verdict = gate_asked_verdict(sh, s, kind, f->topics, verdict, &until_ms);
-        *is_granted = verdict.by == VERDICT_SERVER && verdict.allows;
+        *grantors = verdict.by == VERDICT_SERVER && verdict.allows ? GRANTOR_SERVER : 0;
     }
     bool is_by_rules = verdict.by == VERDICT_FILE || verdict.by == VERDICT_OWN;
     if (verdict.allows || (is_by_rules && sh->settings->acl_lets_subscribe))
@@ -406,7 +406,7 @@ bool gate_lets_will(struct shard *sh, struct session *s, const struct message_in
     const bool has_other_acl =
         gate_is_foreign(sh, s) || (s->ident->is_partial && sh->settings->acl_by_client);
     if (verdict.allows || (has_other_acl && verdict.by != VERDICT_TENANT) ||
-        (verdict.is_open && gate_asks_others(&sh->gate) && s->will_granted))
+        (verdict.is_open && gate_honours(&sh->gate, s->will_grantors)))
         return true;
     COUNT(sh, ACL_DENIED_WILL);
     struct acl_client c = gate_client(sh, s);
@@ -453,7 +453,7 @@ bool gate_denies_past(struct shard *sh, struct session *s, struct bytes prefix, 
     return !v.allows && !denial_is_deferred(sh, s, topic, v);
 }
 
-const char *gate_reader_denial(struct session *s, struct bytes prefix, struct bytes filter, bool is_granted)
+const char *gate_reader_denial(struct session *s, struct bytes prefix, struct bytes filter, uint8_t grantors)
 {
     struct shard *sh = s->shard;
     bool is_whole;
@@ -461,20 +461,19 @@ const char *gate_reader_denial(struct session *s, struct bytes prefix, struct by
         return NULL;
     const struct resolved_filter f = filter_resolve_stored(s, prefix, filter);
     const struct verdict v = gate_judge_filter(sh, s, ACL_SUBSCRIBE | ACL_ANY_TOPIC, &f, &is_whole);
-    if (v.allows || (v.is_open && is_granted && gate_asks_others(&sh->gate)) || gate_defers_denial(sh, s, v))
+    if (v.allows || (v.is_open && gate_honours(&sh->gate, grantors)) || gate_defers_denial(sh, s, v))
         return NULL;
     return gate_why(sh, s->ident->own, v);
 }
 
-bool gate_lets_reach_granted(struct shard *sh, struct session *s, struct bytes topic, bool is_granted)
+bool gate_lets_reach_granted(struct shard *sh, struct session *s, struct bytes topic, uint8_t grantors)
 {
-    return likely(!sh->gate.acl) ||
-           lets_reach(sh, s, topic, gate_asks_others(&sh->gate) && is_granted, false);
+    return likely(!sh->gate.acl) || lets_reach(sh, s, topic, gate_honours(&sh->gate, grantors), false);
 }
 
 bool gate_lets_reach(struct shard *sh, struct session *s, struct bytes topic)
 {
-    return gate_lets_reach_granted(sh, s, topic, s->has_granted);
+    return gate_lets_reach_granted(sh, s, topic, s->grantors);
 }
 
 bool gate_lets_pass(struct shard *sh, const struct publication *p, struct subscription *sub)
@@ -484,7 +483,7 @@ bool gate_lets_pass(struct shard *sh, const struct publication *p, struct subscr
     struct gate *g = &sh->gate;
     if (!g->acl) /* there was one when this subscription was made */
         return true;
-    bool is_granted = gate_asks_others(g) && sub->is_granted;
+    bool is_granted = gate_honours(g, sub->grantors);
     if (sub->pass >> ROUND_SHIFT != g->pass >> ROUND_SHIFT) {
         bool is_whole;
         const struct resolved_filter f =

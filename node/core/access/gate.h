@@ -49,10 +49,10 @@ void gate_forget(struct shard *sh);
  * Refusals are counted and logged. */
 const char *gate_publish(struct shard *sh, struct session *s, const struct match *match, unsigned qos,
                          bool retain);
-/* *is_granted: the server has allowed it, no rule. */
+/* *grantors: GRANTOR_SERVER if the server has allowed it, else 0. */
 const char *gate_subscribe(struct shard *sh, struct session *s, const struct resolved_filter *f, unsigned qos,
-                           bool *is_granted);
-/* The will of a client that is not yet let in; *is_granted as above. */
+                           uint8_t *grantors);
+/* The will of a client that is not yet let in. *is_granted: c->will_asked_of has allowed it, no rule. */
 const char *gate_will(const struct conn *c, struct bytes client_id, struct bytes username,
                       const struct message_in *will, bool *is_granted);
 /* May the session still publish its will? */
@@ -64,12 +64,12 @@ bool gate_lets_pass(struct shard *sh, const struct publication *p, struct subscr
 const char *gate_subscription_denial(struct shard *sh, const struct subscription *sub);
 /* May the session see this topic, whichever subscription it came by? */
 bool gate_lets_reach(struct shard *sh, struct session *s, struct bytes topic);
-/* May the reader of a history see this topic? is_granted: as gate_subscribe() has said of its filter. */
-bool gate_lets_reach_granted(struct shard *sh, struct session *s, struct bytes topic, bool is_granted);
+/* May the reader of a history see this topic? grantors: those of its filter. */
+bool gate_lets_reach_granted(struct shard *sh, struct session *s, struct bytes topic, uint8_t grantors);
 /* Returns true if an entry about $history denies this topic to a reader. prefix: its $history/FROM/. */
 bool gate_denies_past(struct shard *sh, struct session *s, struct bytes prefix, struct bytes topic);
 /* Returns why a reader may see no topic of its mounted filter at all, or NULL. Nothing is counted. */
-const char *gate_reader_denial(struct session *s, struct bytes prefix, struct bytes filter, bool is_granted);
+const char *gate_reader_denial(struct session *s, struct bytes prefix, struct bytes filter, uint8_t grantors);
 
 /* What rules and the server say of a topic before features are asked: nothing is counted or logged. Not open:
  * it is decided. kind: ACL_PUBLISH, or ACL_SUBSCRIBE for what the session may see. */
@@ -97,8 +97,8 @@ void gate_ident_restore(struct session *s, const struct record_identity *r);
 /* The session of this client id whose gate_ident.reached is this one; NULL: it has another connection by now.
  */
 struct session *gate_find_reached(struct shard *sh, struct bytes client_id, const void *reached);
-/* Equal on two nodes whose ACLs give a client the same verdicts. Release 0.3.0 leaves the
- * user sources out. */
-uint64_t gate_digest(const struct shard *sh, bool with_sources);
+/* Equal on two nodes whose ACLs give a client the same verdicts. features: of the link to the other node,
+ * since release 0.3.0 leaves out the user sources, and 0.4.0 the kind of grantor. */
+uint64_t gate_digest(const struct shard *sh, uint64_t features);
 
 #endif

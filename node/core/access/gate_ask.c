@@ -287,7 +287,7 @@ const char *gate_explain(struct shard *sh, struct session *s, unsigned action, s
     if (verdict.allows || (action & ACL_SUBSCRIBE && verdict.by != VERDICT_TENANT &&
                            (s->ident->is_partial || session_attrs_are_outdated(s))))
         return NULL;
-    if (verdict.is_open && gate_asks_others(&sh->gate) && (action == ACL_PUBLISH || s->has_granted))
+    if (verdict.is_open && gate_honours(&sh->gate, action == ACL_PUBLISH ? GRANTOR_ANY : s->grantors))
         return NULL; /* a server or a plugin decides, or has decided */
     return gate_why(sh, s->ident->own, verdict);
 }
@@ -316,6 +316,7 @@ static void will_answer_take(struct shard *sh, const struct gate_question *q)
     if (p && p->conn) {
         struct connect k = connect_again(sh, p->body, p->n);
         p->conn->will_asked = (uint8_t)q->outcome;
+        p->conn->will_asked_of = q->is_of_feature ? GRANTOR_PLUGIN : GRANTOR_SERVER;
         if (q->is_of_feature)
             connect_asked(p->conn, &k, p->body, p->n);
         else

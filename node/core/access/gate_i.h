@@ -120,10 +120,18 @@ struct verdict gate_asked_verdict(struct shard *sh, const struct session *s, uin
 /* The same of what it said of a will. */
 struct verdict gate_asked_will(const struct shard *sh, enum hook_outcome said, struct verdict v);
 
-/* Whether a server or a plugin may allow what the ACL leaves open. Their grants count only so long. */
+/* Who may allow what the ACL leaves open. Only their grants count. */
+static inline uint8_t gate_grantors(const struct gate *g)
+{
+    return (uint8_t)((g->asks.ops ? GRANTOR_SERVER : 0) | (g->asks.wills ? GRANTOR_PLUGIN : 0));
+}
 static inline bool gate_asks_others(const struct gate *g)
 {
-    return g->asks.ops || g->asks.wills;
+    return gate_grantors(g) != 0;
+}
+static inline bool gate_honours(const struct gate *g, uint8_t grantors)
+{
+    return (gate_grantors(g) & grantors) != 0;
 }
 
 #endif

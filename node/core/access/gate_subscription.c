@@ -12,6 +12,6 @@ const char *gate_subscription_denial(struct shard *sh, const struct subscription
         return NULL;
     const struct resolved_filter f = filter_resolve_stored(s, bytes_str(""), route_filter(sub->route));
     const struct verdict v = gate_judge_filter(sh, s, ACL_SUBSCRIBE, &f, &is_whole);
-    const bool is_granted = v.is_open && sub->is_granted && gate_asks_others(&sh->gate);
+    const bool is_granted = v.is_open && gate_honours(&sh->gate, sub->grantors);
     return v.allows || is_granted || gate_is_foreign(sh, s) ? NULL : gate_why(sh, s->ident->own, v);
 }

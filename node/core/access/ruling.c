@@ -65,16 +65,16 @@ const char *ruling_unsubscribe_filter(struct conn *c, struct bytes *filter)
 }
 
 const char *ruling_filter(struct conn *c, const struct resolved_filter *f, struct subscribe_item *item,
-                          bool *is_granted)
+                          uint8_t *grantors)
 {
     struct shard *sh = c->shard;
     struct told_permit_filter t = {.conn = c, .item = item};
     if (POINT_IS_ON(sh, permit_filter)) {
         if (points_ask_permit_filter(sh, &t) == ANSWER_REFUSED)
             return t.text;
-        *is_granted = t.is_granted;
+        *grantors = t.grantors;
         if (t.is_settled)
             return NULL;
     }
-    return unlikely(sh->gate.acl != NULL) ? gate_subscribe(sh, c->session, f, item->qos, is_granted) : NULL;
+    return unlikely(sh->gate.acl != NULL) ? gate_subscribe(sh, c->session, f, item->qos, grantors) : NULL;
 }

@@ -31,8 +31,8 @@ bool ruling_unsubscribe(struct conn *c, const struct subscribe *sub);
 /* May the client end this subscription? The filter may become another one. NULL: yes. */
 const char *ruling_unsubscribe_filter(struct conn *c, struct bytes *filter);
 /* May the client subscribe to this filter? By features, and the rules where these say nothing. NULL: yes.
- * *is_granted as of gate_subscribe(). */
+ * *grantors as of gate_subscribe(). */
 const char *ruling_filter(struct conn *c, const struct resolved_filter *f, struct subscribe_item *item,
-                          bool *is_granted);
+                          uint8_t *grantors);
 
 #endif

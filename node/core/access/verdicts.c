@@ -3,7 +3,15 @@
 
 #include <string.h>
 
-enum { FILTER_GRANTED = 1, FILTER_NO_LOCAL = 2, FILTER_READER = 4, TEXT_BYTES_MAX = 1024 };
+#include "proto/record/grantors.h"
+
+enum {
+    FILTER_GRANTED = 1,
+    FILTER_NO_LOCAL = 2,
+    FILTER_READER = 4,
+    FILTER_SOLE_SHIFT = 3,
+    TEXT_BYTES_MAX = 1024
+};
 
 static const char not_understood[] = "Denied: the verdict of the client's node is not understood";
 
@@ -77,8 +85,8 @@ void verdict_put_filter(struct buffer *out, const struct subscribe_item *item, s
     const struct bytes filter = fits ? item->filter : bytes_str("");
     const char *denied = fits ? v.denied : "The filter is too long";
     uint8_t *at = buffer_add(out, 2 + 2 + (size_t)filter.n + 2);
-    *at++ = (uint8_t)((v.is_granted ? FILTER_GRANTED : 0) | (item->no_local ? FILTER_NO_LOCAL : 0) |
-                      (v.is_reader ? FILTER_READER : 0));
+    *at++ = (uint8_t)((v.grantors ? FILTER_GRANTED : 0) | grantors_sole(v.grantors) << FILTER_SOLE_SHIFT |
+                      (item->no_local ? FILTER_NO_LOCAL : 0) | (v.is_reader ? FILTER_READER : 0));
     *at++ = item->qos;
     at = bytes_put(be16_put(at, (uint16_t)filter.n), filter);
     be16_put(at, denied ? (uint16_t)(strnlen(denied, TEXT_BYTES_MAX) + 1) : 0);
@@ -96,5 +104,6 @@ struct filter_verdict verdict_take_filter(struct cursor *verdicts, struct subscr
     item->filter = filter;
     item->qos = qos;
     item->no_local = flags & FILTER_NO_LOCAL;
-    return (struct filter_verdict){text_of(denied), flags & FILTER_GRANTED, flags & FILTER_READER};
+    const uint8_t grantors = grantors_read(flags & FILTER_GRANTED, flags >> FILTER_SOLE_SHIFT & GRANTOR_ANY);
+    return (struct filter_verdict){text_of(denied), grantors, flags & FILTER_READER};
 }

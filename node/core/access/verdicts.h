@@ -31,7 +31,7 @@ enum publish_verdict verdict_read(struct bytes verdict, struct gate_ruling *why)
 /* Of one filter. */
 struct filter_verdict {
     const char *denied; /* the reason string; NULL: it is allowed */
-    bool is_granted;    /* as of gate_subscribe() */
+    uint8_t grantors;   /* as of gate_subscribe() */
     bool is_reader;     /* it is about the inner filter of $history/FROM/FILTER */
 };
 void verdict_put_filter(struct buffer *out, const struct subscribe_item *item, struct filter_verdict v);

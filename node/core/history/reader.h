@@ -61,7 +61,7 @@ struct history_reader {
     uint32_t subscription_id;
     uint8_t qos;
     bool retain_as_published;
-    bool is_granted; /* as in struct subscription */
+    uint8_t grantors; /* as in struct subscription */
     bool is_persistent;
     uint8_t text[];
 };

@@ -79,7 +79,7 @@ static bool reader_feed(struct history_reader *r)
     struct history_message m;
     bool is_partly_allowed = false;
     for (struct cursor rest = r->unread; history_message_take(&rest, &m); r->unread = rest) {
-        if (!gate_lets_reach_granted(s->shard, s, m.m.topic, r->is_granted) ||
+        if (!gate_lets_reach_granted(s->shard, s, m.m.topic, r->grantors) ||
             gate_denies_past(s->shard, s, bytes_of(r->subscribed.p, r->prefix_n), m.m.topic)) {
             if (!is_partly_allowed && history_reader_acl_denial(r)) {
                 history_reader_drop_page(r);

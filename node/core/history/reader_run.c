@@ -63,7 +63,7 @@ const char *history_reader_denial(const struct history_reader *r)
 const char *history_reader_acl_denial(const struct history_reader *r)
 {
     const struct bytes prefix = bytes_of(r->subscribed.p, r->prefix_n);
-    return r->is_persistent ? gate_reader_denial(r->session, prefix, r->query.filter, r->is_granted) : NULL;
+    return r->is_persistent ? gate_reader_denial(r->session, prefix, r->query.filter, r->grantors) : NULL;
 }
 
 void history_reader_ask_edge(struct history_reader *r, const struct message_withheld *cause)

@@ -106,7 +106,7 @@ struct record_sub history_reader_record(struct history_reader *r)
                                .id = r->subscription_id,
                                .qos = r->qos,
                                .retain_as_published = r->retain_as_published,
-                               .is_granted = r->is_granted,
+                               .grantors = r->grantors,
                                .reader = {.history = bytes_str(r->name),
                                           .filter = r->query.filter,
                                           .from_kind = acked.from.kind,
@@ -136,9 +136,9 @@ struct history_reader *history_reader_restore(struct session *s, const struct re
     r->subscription_id = record->id;
     r->qos = record->qos != 0;
     r->retain_as_published = record->retain_as_published;
-    r->is_granted = record->is_granted;
+    r->grantors = record->grantors;
     r->is_persistent = true;
-    s->has_granted |= r->is_granted;
+    s->grantors |= r->grantors & GRANTOR_ANY;
     return r;
 }
 

@@ -156,7 +156,8 @@ static struct history_reader *reader_begin(struct session *s, const struct reade
 }
 
 enum reason history_reader_add(struct session *s, struct bytes subscribed, const struct subscribe_item *inner,
-                               uint32_t subscription_id, bool is_granted, struct suback *b, const char **text)
+                               uint32_t subscription_id, uint8_t grantors, struct suback *b,
+                               const char **text)
 {
     struct topic_filter f;
     const enum reason code = filter_judge(s, inner->filter, &f, text);
@@ -179,13 +180,12 @@ enum reason history_reader_add(struct session *s, struct bytes subscribed, const
         return RC_QUOTA_EXCEEDED;
     const uint8_t qos = inner->qos && settings_of_session(s)->qos_max;
     const bool is_as_before = r->subscription_id == subscription_id && r->qos == qos &&
-                              r->is_granted == is_granted &&
-                              r->retain_as_published == inner->retain_as_published;
+                              r->grantors == grantors && r->retain_as_published == inner->retain_as_published;
     r->subscription_id = subscription_id;
     r->qos = qos;
     r->retain_as_published = inner->retain_as_published;
-    r->is_granted = is_granted;
-    s->has_granted |= is_granted;
+    r->grantors = grantors;
+    s->grantors |= grantors & GRANTOR_ANY;
     if (r->is_persistent && !(is_as_before && persist_has_batch(session_persist(s), r->stored.batch))) {
         history_reader_store(r);
         r->stored.batch = session_persist(s)->batch;

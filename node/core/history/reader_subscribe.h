@@ -14,7 +14,7 @@ enum reason history_reader_judge(const struct session *s, const struct subscribe
 /* `inner` has the authorized filter with its mountpoint. A reader that exists only takes the new options. The
  * session may be offline. b is NULL if no SUBSCRIBE has asked for the reader. */
 enum reason history_reader_add(struct session *s, struct bytes subscribed, const struct subscribe_item *inner,
-                               uint32_t subscription_id, bool is_granted, struct suback *b,
+                               uint32_t subscription_id, uint8_t grantors, struct suback *b,
                                const char **text);
 /* Adds a reader of the client's local session. As in a SUBSCRIBE, one from a position or a time replaces the
  * readers of its filter, unless the session names a later one. A reader that both sessions have stays as it

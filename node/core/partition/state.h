@@ -175,7 +175,7 @@ struct partitions {
     uint64_t all_linked_ms;    /* since when all members have had a link; 0: not looked at yet */
     struct {
         uint64_t told, heard; /* 0: none */
-        bool has_sources;     /* `heard` counts the user sources */
+        uint64_t features;    /* of the link by which `heard` came */
     } acl_digests[LINKS];
     struct {
         int64_t ahead_ms; /* of this node's clock */

@@ -157,11 +157,11 @@ struct subscription *session_sub_add(struct session *s, const struct topic_filte
     return sub;
 }
 
-void subscription_grant(struct subscription *sub, bool is_granted)
+void subscription_grant(struct subscription *sub, uint8_t grantors)
 {
-    sub->is_granted = is_granted;
+    sub->grantors = grantors & GRANTOR_ANY;
     sub_pass_reset(sub);
-    sub->session->has_granted |= is_granted;
+    sub->session->grantors |= sub->grantors;
 }
 
 void session_sub_del(struct session *s, struct subscription *sub)

@@ -83,8 +83,8 @@ struct session {
     uint8_t is_sealed : 1;   /* in the batch under way */
     uint8_t is_recorded : 1; /* its session record is, or will be, in the store */
     uint8_t is_will_recorded : 1; /* likewise, for its will or reports_loss alone, see persist_will() */
-    uint8_t will_granted : 1;     /* no rule fits the will, the authorization server has allowed it */
-    uint8_t has_granted : 1;      /* likewise one of its subscriptions, or it had one */
+    uint8_t will_grantors : 2;    /* see proto/record/grantors.h */
+    uint8_t grantors : 2;         /* those of all subscriptions that it has or had */
     uint8_t is_unheard : 1;       /* its client was never told of it */
     uint8_t may_lack_subs : 1;    /* is_unheard is set for that reason, which is stored */
     uint8_t reports_loss : 1;     /* its record says that it is connected, see session_report_loss() */
@@ -195,7 +195,7 @@ struct subscription *session_sub_find(const struct session *s, const struct rout
 struct subscription *session_sub_add(struct session *s, const struct topic_filter *f);
 void session_sub_del(struct session *s, struct subscription *sub);
 /* Has the authorization server allowed it, or the operator, and no rule? */
-void subscription_grant(struct subscription *sub, bool is_granted);
+void subscription_grant(struct subscription *sub, uint8_t grantors);
 
 /* What counts where its client names this topic: see told_topic in points.h. */
 struct bytes session_topic(const struct session *s, struct bytes topic);

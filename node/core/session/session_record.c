@@ -28,7 +28,7 @@ struct record_session session_record(const struct session *s)
         .reports_loss = s->reports_loss,
         .owner_proof = s->owner_proof,
         .cert_name = bytes_str(s->cert_name),
-        .is_will_granted = s->will_granted,
+        .will_grantors = s->will_grantors,
         .is_fresh = s->is_fresh,
         .may_lack_subs = s->may_lack_subs,
         .is_dormant = s->is_dormant && !is_online,
@@ -49,7 +49,7 @@ struct record_sub subscription_record(const struct subscription *sub)
         .retain_handling = sub->retain_handling,
         .no_local = sub->no_local,
         .retain_as_published = sub->retain_as_published,
-        .is_granted = sub->is_granted,
+        .grantors = sub->grantors,
         .replay = it && it->is_stored ? replay_item_record(it) : (struct record_replay){0},
     };
 }
@@ -61,5 +61,5 @@ void subscription_restore(struct subscription *sub, const struct record_sub *r)
     sub->retain_handling = r->retain_handling;
     sub->no_local = r->no_local;
     sub->retain_as_published = r->retain_as_published;
-    subscription_grant(sub, r->is_granted);
+    subscription_grant(sub, r->grantors);
 }

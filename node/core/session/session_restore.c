@@ -22,7 +22,7 @@ void session_restore(struct session *s, const struct record_session *r)
     s->cert_name = text_new(r->cert_name);
     s->mount = mount_of(r->mountpoint);
     s->owner_proof = r->owner_proof < OWNER_PROOFS ? (uint8_t)r->owner_proof : OWNER_UNKNOWN;
-    s->will_granted = r->is_will_granted;
+    s->will_grantors = r->will_grantors & GRANTOR_ANY;
     s->is_fresh = r->is_fresh;
     s->is_dormant = r->is_dormant;
     s->is_orphaned = r->is_orphaned;

@@ -12,14 +12,14 @@ enum reason session_subscribe_for(struct session *s, enum filter_origin origin,
     struct subscribe_item item = *given;
     item.filter = filter_mounted(s, &f);
     if (!f.is_reader) {
-        const enum reason code = session_subscribe(s, &item, 0, GRANTED_BY_OTHERS, text);
+        const enum reason code = session_subscribe(s, &item, 0, GRANTOR_ANY, text);
         if (code < RC_UNSPECIFIED_ERROR && origin == FILTER_OF_SETTINGS)
             subscription_hold_connack(s->conn, item.filter);
         return code;
     }
     enum reason code = history_reader_judge(s, given, text);
     if (code == RC_SUCCESS)
-        code = history_reader_add(s, given->filter, &item, 0, true, NULL, text);
+        code = history_reader_add(s, given->filter, &item, 0, GRANTOR_ANY, NULL, text);
     if (code < RC_UNSPECIFIED_ERROR) /* the same setting may have made an ordinary subscription before */
         session_unsubscribe(s, given->filter, text);
     return code;

@@ -76,7 +76,7 @@ void will_set(struct session *s, const struct message_in *m, uint32_t delay_s)
 void will_put(struct session *s, const struct message_in *m, uint32_t delay_s)
 {
     will_set(s, m, delay_s);
-    s->will_granted = true;
+    s->will_grantors = GRANTOR_ANY;
     will_tell(s);
     if (session_is_persistent(s))
         persist_session(s);

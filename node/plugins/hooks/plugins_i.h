@@ -18,7 +18,7 @@ struct deferred_item {
     struct plugin_call *call; /* NULL: no plugin is called */
     bool has_response;
     bool is_settled; /* the ACL or the authorization server has decided */
-    bool is_granted;
+    uint8_t grantors;
     char *denied; /* their reason for denying the filter, or NULL */
 };
 

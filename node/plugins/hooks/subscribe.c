@@ -15,7 +15,7 @@
 static void filter_authorize(struct shard *sh, struct conn *c, const struct resolved_filter *f, unsigned qos,
                              struct deferred_item *it)
 {
-    const char *denied = sh->gate.acl ? gate_subscribe(sh, c->session, f, qos, &it->is_granted) : NULL;
+    const char *denied = sh->gate.acl ? gate_subscribe(sh, c->session, f, qos, &it->grantors) : NULL;
     it->is_settled = true;
     it->denied = denied ? mem_text(denied) : NULL;
 }
@@ -132,7 +132,7 @@ enum answer plugins_on_filter(struct shard *sh, struct told_permit_filter *t)
     const struct plugin_call *call = it->call;
     t->text = it->denied;
     t->is_settled = it->is_settled;
-    t->is_granted = it->is_granted;
+    t->grantors = it->grantors;
     if (it->denied)
         return ANSWER_REFUSED;
     if (!call || call->verdict == PLUGIN_IGNORE)
@@ -142,7 +142,8 @@ enum answer plugins_on_filter(struct shard *sh, struct told_permit_filter *t)
         return ANSWER_REFUSED;
     if (call->changed & PLUGIN_CHANGED_QOS)
         options_apply(t->item, call->q.m.qos);
-    t->is_settled = t->is_granted = true;
+    t->is_settled = true;
+    t->grantors = GRANTOR_PLUGIN;
     if (call->changed & PLUGIN_CHANGED_TOPIC)
         filter_replace(h, t->item, call->q.m.topic);
     return ANSWER_GO_ON;

@@ -66,16 +66,31 @@ static void verdicts_on_filters_keep_their_bytes(void **state)
     struct subscribe_item item;
     (void)state;
     verdict_put_filter(&out, &(struct subscribe_item){.filter = a, .qos = 2},
-                       (struct filter_verdict){.is_granted = true});
+                       (struct filter_verdict){.grantors = GRANTOR_ANY});
     verdict_put_filter(&out, &(struct subscribe_item){.filter = bc, .qos = 1, .no_local = true},
                        (struct filter_verdict){.denied = "no"});
     assert_hex(buffer_bytes(&out), "0102000161000002010002626300036e6f00");
     struct cursor c = cursor_of(buffer_bytes(&out));
     struct filter_verdict v = verdict_take_filter(&c, &item);
-    assert_true(v.is_granted && !v.denied && bytes_eq(item.filter, a) && item.qos == 2 && !item.no_local);
+    assert_true(v.grantors == GRANTOR_ANY && !v.denied && bytes_eq(item.filter, a) && item.qos == 2 &&
+                !item.no_local);
     v = verdict_take_filter(&c, &item);
-    assert_true(!v.is_granted && bytes_eq(item.filter, bc) && item.qos == 1 && item.no_local);
+    assert_true(!v.grantors && bytes_eq(item.filter, bc) && item.qos == 1 && item.no_local);
     assert_string_equal(v.denied, "no");
+    buffer_fini(&out);
+}
+
+static void a_verdict_names_its_sole_grantor(void **state)
+{
+    struct buffer out = {0};
+    struct subscribe_item item = {.filter = a};
+    (void)state;
+    verdict_put_filter(&out, &item, (struct filter_verdict){.grantors = GRANTOR_SERVER});
+    verdict_put_filter(&out, &item, (struct filter_verdict){.grantors = GRANTOR_PLUGIN});
+    assert_hex(buffer_bytes(&out), "0900000161000011000001610000");
+    struct cursor c = cursor_of(buffer_bytes(&out));
+    assert_int_equal(verdict_take_filter(&c, &item).grantors, GRANTOR_SERVER);
+    assert_int_equal(verdict_take_filter(&c, &item).grantors, GRANTOR_PLUGIN);
     buffer_fini(&out);
 }
 
@@ -156,6 +171,28 @@ static void a_session_keeps_the_bytes_of_its_identity_and_history(void **state)
     buffer_fini(&attrs);
 }
 
+static void records_name_their_sole_grantor(void **state)
+{
+    static const char *const subs[] = {"0a0161", "0a016120403801", "0a016120403802", "0a01612040"};
+    static const char *const wills[] = {"0a0161", "0a0161800101f80101", "0a0161800101f80102", "0a0161800101"};
+    uint8_t packed[32];
+    (void)state;
+    for (uint8_t grantors = 0; grantors <= GRANTOR_ANY; grantors++) {
+        struct record_sub sub = {.filter = a, .grantors = grantors};
+        record_sub_put(packed, &sub);
+        assert_hex(bytes_of(packed, record_sub_size(&sub)), subs[grantors]);
+        assert_true(record_sub_read(&sub, bytes_of(packed, record_sub_size(&sub))));
+        assert_int_equal(sub.grantors, grantors);
+        record_sub_fini(&sub);
+        struct record_session session = {.client_id = a, .will_grantors = grantors};
+        record_session_put(packed, &session);
+        assert_hex(bytes_of(packed, record_session_size(&session)), wills[grantors]);
+        assert_true(record_session_read(&session, bytes_of(packed, record_session_size(&session))));
+        assert_int_equal(session.will_grantors, grantors);
+        record_session_fini(&session);
+    }
+}
+
 static void a_piece_of_an_import_keeps_its_bytes(void **state)
 {
     Covey__Tunnel__ImportPiece m = COVEY__TUNNEL__IMPORT_PIECE__INIT;
@@ -192,10 +229,12 @@ int main(void)
         cmocka_unit_test(the_kind_of_an_owner_follows_its_names),
         cmocka_unit_test(verdicts_on_a_publish_keep_their_bytes),
         cmocka_unit_test(verdicts_on_filters_keep_their_bytes),
+        cmocka_unit_test(a_verdict_names_its_sole_grantor),
         cmocka_unit_test(the_hello_of_a_tunnel_keeps_its_bytes),
         cmocka_unit_test(a_tunnel_keeps_the_bytes_of_credentials_and_attributes),
         cmocka_unit_test(credentials_keep_their_bits),
         cmocka_unit_test(a_session_keeps_the_bytes_of_its_identity_and_history),
+        cmocka_unit_test(records_name_their_sole_grantor),
         cmocka_unit_test(a_piece_of_an_import_keeps_its_bytes),
         cmocka_unit_test(the_ends_of_a_connection_keep_their_numbers),
     };

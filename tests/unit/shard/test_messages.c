@@ -113,7 +113,9 @@ static void tunnels_pin(void)
     PIN(HEAD("3c", "00", "00", "00"), spool, 0);
     PIN(HEAD("40", "00", "00", "00"), spooled, 0);
     PIN(HEAD("11", "00", "00", "00"), discarded, 0);
-    PIN(HEAD("12", "02", "00", "00"), packets, .has_granted = true);
+    PIN(HEAD("12", "02", "00", "00"), packets, .grantors = GRANTOR_ANY);
+    PIN(HEAD("12", "06", "00", "00"), packets, .grantors = GRANTOR_SERVER);
+    PIN(HEAD("12", "0a", "00", "00"), packets, .grantors = GRANTOR_PLUGIN);
     PIN(HEAD("12", "01", "02", "01") "61", packets, .has_more_retained = true, .passed = 2, .packets = a);
     PIN(HEAD("13", "8e", "07", "01") "61", close, .reason = 0x8e, .conn_end = 7, .packets = a);
     PIN(HEAD("14", "00", "02", "00"), leader_credit, .bytes = 2);

@@ -231,7 +231,7 @@ bool edge_begin(struct conn *c, const struct connect *k, struct bytes body, uint
                        .partition = (uint8_t)partition};
     e->proxy->has_tenant = c->settings->has_tenants;
     e->proxy->is_proxy = 1;
-    e->proxy->will_granted = decided.is_will_granted;
+    e->proxy->will_grantors = decided.is_will_granted ? c->will_asked_of : 0;
     ptrtab_add(&sh->proxies, e->proxy);
     e->proxy->slot = slotmap_add(&sh->proxy_slots, e->proxy);
     list_init(&e->wait_link);

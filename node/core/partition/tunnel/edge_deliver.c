@@ -70,7 +70,7 @@ void edge_on_reader_check(struct shard *sh, const struct shard_message *m)
     if (!e || !edge_has_tunnel(e) || !e->conn || !e->conn->session ||
         topic_filter_parse(check->filter, 0, &f) != TOPIC_OK)
         return;
-    const char *denial = gate_reader_denial(e->proxy, check->prefix, f.filter, e->proxy->has_granted);
+    const char *denial = gate_reader_denial(e->proxy, check->prefix, f.filter, e->proxy->grantors);
     if (!denial && check->withheld.rights && check->withheld.rights != rights_version(e))
         denial = "The rights of the client have just changed";
     SEND(sh, &e->end, reader_verdict, .packet_id = check->withheld.packet_id, .reader = check->reader,
@@ -265,7 +265,7 @@ void edge_deliver(struct edge *e, const struct message_packets *m)
     struct buffer ids = {0};
     struct bytes packet;
     struct frame f;
-    e->proxy->has_granted |= m->has_granted;
+    e->proxy->grantors |= m->grantors & GRANTOR_ANY;
     while (frame_peek(at.p, cursor_left(&at), &f) == FRAME_OK &&
            cursor_bytes(&at, f.header_n + f.body_n, &packet)) {
         const struct cursor body = cursor_of(bytes_of(packet.p + f.header_n, f.body_n));
@@ -295,7 +295,7 @@ void edge_on_shared_publish(struct shard *sh, const struct shard_message *m)
         return;
     if (!owner && e->conn)
         conn_close(e->conn, RC_SERVER_BUSY, NULL, CONN_END_CUT_OFF);
-    e->proxy->has_granted |= head->has_granted;
+    e->proxy->grantors |= head->grantors & GRANTOR_ANY;
     on_leader_publish(e, packet, cursor_of(bytes_of(packet.p + f.header_n, packet.n - f.header_n)), &ids,
                       owner);
     buffer_fini(&ids);

@@ -99,6 +99,8 @@ static void login_put(Covey__Tunnel__Hello *m, Covey__Tunnel__Identity *identity
     m->has_is_address_counted = m->is_address_counted = c->is_address_counted;
     m->has_will_asked = c->will_asked != 0;
     m->will_asked = c->will_asked;
+    m->will_asked_of = grantors_sole(c->will_asked_of);
+    m->has_will_asked_of = m->will_asked_of != 0;
     if (!x->identity)
         return;
     identity->cert_name = data_of(x->identity->cert_name);
@@ -316,6 +318,7 @@ bool hello_conn_init(struct shard *sh, const struct hello *h, struct tunnel *t)
     vet_login_name_keep(c, &h->connect);
     c->is_address_counted = m->is_address_counted != 0;
     c->will_asked = (uint8_t)m->will_asked;
+    c->will_asked_of = grantors_read(true, m->will_asked_of) & GRANTOR_ANY;
     conn_set_identity(c, m->identity ? identity_of(m->identity) : NULL);
     if (m->attrs)
         conn_extra_get(c)->attrs = mem_text(m->attrs);

@@ -19,7 +19,7 @@ struct shared_publish {
     uint64_t before_n;              /* bytes of other packets since the previous one */
     uint64_t passed_before, passed; /* see struct message_packets: without and with this PUBLISH */
     uint32_t head_n;
-    bool has_granted;
+    uint8_t grantors;
 };
 
 bool tunnel_is_broken(const struct tunnel *t)
@@ -84,7 +84,7 @@ void tunnel_share(struct tunnel *t, struct msg *m, uint32_t packet_n, unsigned q
                                  .passed_before = queue_passed(s->q, qos != 0),
                                  .passed = queue_passed(s->q, 0),
                                  .head_n = packet_n - m->payload_n,
-                                 .has_granted = s->has_granted};
+                                 .grantors = s->grantors};
     transfer_ref_init(&p->ref, &t->end, m, qos);
     list_push(&all->publishes, &p->link);
     all->listed_bytes = outbuf_bytes(&t->conn.out);
@@ -124,7 +124,7 @@ static bool shared_publish_send(struct tunnel *t, struct shared_publish *p)
     struct shard *sh = t->conn.shard;
     struct transfer *x = p->ref.transfer;
     const uint32_t payload_n = x->msg->payload_n;
-    struct message_packets m = {true, p->has_granted, p->passed_before, bytes_of(NULL, p->before_n)};
+    struct message_packets m = {true, p->grantors, p->passed_before, bytes_of(NULL, p->before_n)};
     if (p->before_n || !t->has_sent)
         out_move(t, p->before_n, message_packets_put(endpoint_frame(sh, &t->end), t->end.id, &m));
     t->payloads->listed_bytes -= p->before_n;
@@ -164,7 +164,7 @@ bool tunnel_out_send(struct tunnel *t)
     t->told_retained = c->replay != NULL;
     out_move(t, n,
              SEND(c->shard, &t->end, packets, .has_more_retained = t->told_retained,
-                  .has_granted = c->is_delegated && c->session->has_granted,
+                  .grantors = c->is_delegated ? c->session->grantors : 0,
                   .passed = queue_passed(c->session->q, 0), .packets = bytes_of(NULL, n)));
     return true;
 }
