@@ -224,6 +224,8 @@ enum answer plugins_on_message_out(struct shard *sh, struct told_reach *t)
     while (old < out->n && out->items[old].seq != s->q->sent)
         old++;
     items_drop(out, old); /* calls for messages that were removed or reordered */
+    if (out->n && out->items[0].has_response && out->items[0].call->verdict == PLUGIN_AGAIN)
+        items_drop(out, out->n);
     if (out->n && out->items[0].has_response)
         return first_take(sh, out, t->m);
     if (!out->n)

@@ -21,6 +21,7 @@ enum plugin_verdict {
     PLUGIN_DISCONNECT, /* deny, and close the connection */
     PLUGIN_CONSUME,    /* the message was a command for a plugin, and is not routed */
     PLUGIN_CONTINUE,   /* enhanced authentication needs another step */
+    PLUGIN_AGAIN,      /* of a delivery: no verdict yet, call again if the client is still there */
 };
 
 /* A request on its way through the chain of plugins, and its verdict. The callee (struct plugin_ops) owns the
@@ -41,8 +42,9 @@ struct plugin_call {
     uint32_t skip;             /* number of a plugin that did not respond */
     uint64_t sent_us;          /* 0: the latency is not measured */
     bool is_deferred, is_granted;
-    bool is_replayed; /* a command that another node has applied */
-    uint64_t number;  /* the command's sequence number */
+    uint8_t timeouts, exits; /* of a delivery: how often its answer was overdue, or its plugin has ended */
+    bool is_replayed;        /* a command that another node has applied */
+    uint64_t number;         /* the command's sequence number */
 
     /* The result. */
     enum plugin_verdict verdict;

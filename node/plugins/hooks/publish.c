@@ -154,6 +154,7 @@ enum answer plugins_on_publish(struct shard *sh, struct told_permit *t)
     case PLUGIN_DENY:
     case PLUGIN_DISCONNECT:
     case PLUGIN_CONTINUE:
+    case PLUGIN_AGAIN:
         break;
     }
     t->ends = call->verdict == PLUGIN_DISCONNECT;

@@ -75,7 +75,12 @@ void read_acl_on_response(struct shard *sh, struct plugin_call *call)
     if (!s)
         return; /* the client has reconnected, and is checked anew */
     s->ident->reached = NULL;
-    if (state->registration->read_cache_ms)
+    if (call->verdict == PLUGIN_AGAIN) {
+        session_pump(s);
+        return;
+    }
+    const bool is_answered = is_allowed || call->code == RC_NOT_AUTHORIZED;
+    if (is_answered && state->registration->read_cache_ms)
         recall_put(&state->read_cache, s->ident->number, ACL_SUBSCRIBE, gate_topic_hash(sh, topic), topic,
                    is_allowed ? ALLOWED : DENIED, sh->now_ms + state->registration->read_cache_ms);
     state->fresh_call = call;

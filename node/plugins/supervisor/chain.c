@@ -136,6 +136,13 @@ static bool is_coming(const struct plugin *p)
     return p->state != PLUGIN_RUNNING && p->should_run && !p->failures;
 }
 
+/* A failed plugin that will be restarted has denied nothing. The publisher has its acknowledgement and will
+ * not repeat the message, so the delivery waits. */
+static bool holds_deliveries(const struct plugin *p)
+{
+    return p->state != PLUGIN_RUNNING && p->should_run && !p->conf.is_fail_open;
+}
+
 /* Sends the call to the next plugin, or completes it. */
 static void advance(struct supervisor *sup, struct plugin_call *call)
 {
@@ -151,6 +158,10 @@ static void advance(struct supervisor *sup, struct plugin_call *call)
             p = next_of(sup, order[i], p->number);
         if (p && is_coming(p)) {
             list_push(&p->parked, &call->link);
+            return;
+        }
+        if (p && call->q.access == PLUGIN_READ && holds_deliveries(p)) {
+            list_push(&p->deliveries, &call->link);
             return;
         }
         if (p && (p->state != PLUGIN_RUNNING ||
@@ -175,11 +186,20 @@ static void advance(struct supervisor *sup, struct plugin_call *call)
 void chain_resume(struct supervisor *sup, struct plugin *p)
 {
     struct list *l;
+    if (!holds_deliveries(p))
+        list_splice(&p->parked, &p->deliveries);
     if (is_coming(p) || list_is_empty(&p->parked))
         return;
     while ((l = list_pop(&p->parked)))
         advance(sup, container_of(l, struct plugin_call, link));
     supervisor_wake(sup); /* the channel of any plugin may have requests now */
+}
+
+void chain_return_deliveries(struct supervisor *sup, struct plugin *p)
+{
+    struct list *l;
+    while ((l = list_pop(&p->deliveries)))
+        finish(sup, container_of(l, struct plugin_call, link), PLUGIN_AGAIN);
 }
 
 void chain_call(void *ctx, struct plugin_call *call)
@@ -382,6 +402,28 @@ void chain_on_response(struct supervisor *sup, struct plugin *p, struct channel 
     }
 }
 
+/* A delivery goes on waiting for its answer until the plugin counts as hung, and is sent again to the next
+ * process. That happens once, since the message itself may end the plugin. now_ms 0: the process has ended.
+ * Returns false if the call is to expire. */
+static bool delivery_keep(struct supervisor *sup, struct plugin *p, struct channel *ch,
+                          struct plugin_call *call, uint64_t now_ms)
+{
+    if (call->q.access != PLUGIN_READ || p->conf.is_fail_open || sup->is_ending)
+        return false;
+    if (now_ms ? call->timeouts++ >= TIMEOUTS_MAX : call->exits++ > 0)
+        return false;
+    if (now_ms) {
+        call->until_ms = now_ms + p->conf.timeout_ms;
+        list_push(&ch->pending, &call->link);
+    } else {
+        call->remaining_events |= call->sent_events;
+        call->position = p->number - 1;
+        call->timeouts = 0;
+        advance(sup, call);
+    }
+    return true;
+}
+
 static uint32_t channel_expire(struct supervisor *sup, struct plugin *p, struct channel *ch, uint64_t now_ms)
 {
     uint32_t n = 0;
@@ -391,7 +433,8 @@ static uint32_t channel_expire(struct supervisor *sup, struct plugin *p, struct 
             break;
         list_del(&call->link);
         n++;
-        call_expire(sup, p, call);
+        if (!delivery_keep(sup, p, ch, call, now_ms))
+            call_expire(sup, p, call);
     }
     return n;
 }

@@ -60,6 +60,7 @@ struct plugin *plugin_new(const struct supervisor *sup, struct plugin_conf *c, b
     p->primary.fd = p->output = -1;
     list_init(&p->primary.pending);
     list_init(&p->parked);
+    list_init(&p->deliveries);
     p->channels = mem_zalloc(sup->conf.shards * sizeof *p->channels);
     for (uint32_t i = 0; i < sup->conf.shards; i++) {
         p->channels[i].fd = -1;

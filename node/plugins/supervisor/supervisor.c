@@ -18,7 +18,6 @@
 enum {
     CLEANUP_MS = 5000, /* time that a plugin has to clean up */
     STABLE_MS = 60000, /* a plugin that has run this long starts its backoff anew */
-    TIMEOUTS_MAX = 3,
     TURN_MS = 1000,
     POLLED_MAX = 2 * 64 + 1,
 };
@@ -162,6 +161,7 @@ void plugin_fail(struct supervisor *sup, struct plugin *p, const char *error)
     LOG(sup->conf.log, LOG_ERROR, "plugin failed name=%s what=\"%s\" again_in_ms=%llu", p->conf.name,
         log_escape(shown, bytes_str(p->error)), (unsigned long long)(p->restart_at_ms ? wait : 0));
     plugin_state_set(sup, p, PLUGIN_FAILED);
+    chain_return_deliveries(sup, p);
     chain_expire(sup, p, 0);
     registration_publish(sup);
 }
@@ -424,6 +424,7 @@ void supervisor_stop(struct supervisor *sup)
         plugin_reap(sup, p);
         p->conf.is_fail_open = false;
         list_splice(&p->primary.pending, &p->parked);
+        list_splice(&p->primary.pending, &p->deliveries);
         chain_expire(sup, p, 0);
     }
     chain_deliver(sup);

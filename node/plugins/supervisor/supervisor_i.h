@@ -14,6 +14,8 @@
 #include <pthread.h>
 #include <sys/types.h>
 
+enum { TIMEOUTS_MAX = 3 }; /* in a row, and the plugin is ended */
+
 /* One socket to a plugin process, with its buffers and pending calls. */
 struct channel {
     int fd;            /* -1: closed */
@@ -48,10 +50,11 @@ struct plugin {
     uint32_t timeouts;          /* consecutive polls in which a call timed out */
 
     uint32_t events, refused, hooks;
-    struct bytes topics;  /* filters for PLUGIN_EVT_MESSAGE, see plugin_topics_match(); from malloc() */
-    uint32_t last_events; /* the events of the plugin's last run; survives a restart of the node */
-    bool has_last_events; /* the plugin has run with its present file and options */
-    struct list parked;   /* struct plugin_call that wait for the plugin to start, oldest first */
+    struct bytes topics;    /* filters for PLUGIN_EVT_MESSAGE, see plugin_topics_match(); from malloc() */
+    uint32_t last_events;   /* the events of the plugin's last run; survives a restart of the node */
+    bool has_last_events;   /* the plugin has run with its present file and options */
+    struct list parked;     /* struct plugin_call that wait for the plugin to start, oldest first */
+    struct list deliveries; /* likewise, those about deliveries while it has failed */
     int interface;
     char title[80], release[32];
     char lines[PLUGIN_LOG_LINES][PLUGIN_TEXT_MAX];
@@ -127,6 +130,9 @@ void chain_on_response(struct supervisor *sup, struct plugin *p, struct channel 
 uint32_t chain_expire(struct supervisor *sup, struct plugin *p, uint64_t now_ms);
 /* Passes on the calls that have waited for the plugin to start, unless it is still on its way. */
 void chain_resume(struct supervisor *sup, struct plugin *p);
+/* Completes the calls about deliveries that wait for the plugin with PLUGIN_AGAIN. So those of clients that
+ * have left do not pile up while its starts fail. */
+void chain_return_deliveries(struct supervisor *sup, struct plugin *p);
 /* Posts mail and completed calls to the shards, and runs the done() callbacks. Call without the lock. */
 void chain_deliver(struct supervisor *sup);
 

@@ -86,12 +86,15 @@ static int on_auth(int event, void *data, void *userdata)
                                                                               : MOSQ_ERR_AUTH;
 }
 
-/* w/.. may only be written, r/.. only read, s/.. only subscribed to; i/.. is left to others. */
+/* w/.. may only be written, r/.. only read, s/.. only subscribed to; i/.. is left to others. A read of
+ * exit/.. ends the plugin. */
 static int on_acl(int event, void *data, void *userdata)
 {
     struct mosquitto_evt_acl_check *a = data;
     (void)event;
     (void)userdata;
+    if (starts(a->topic, "exit/") && a->access == MOSQ_ACL_READ)
+        exit(3);
     if (starts(a->topic, "i/"))
         return MOSQ_ERR_PLUGIN_IGNORE;
     if (starts(a->topic, "w/"))
