@@ -14,6 +14,7 @@ covey_library(NAME node_core SOURCES
   access/gate_ask.c
   access/gate_ident.c
   access/gate_judge.c
+  access/gate_refusal.c
   access/gate_subscription.c
   access/late.c
   access/login_order.c

@@ -195,7 +195,7 @@ static bool is_asked_about(struct shard *sh, struct publication *p, struct sessi
                              ? points_ask_reach(sh, &(struct told_reach){.session = s, .m = &m})
                              : ANSWER_GO_ON;
     if (answer == ANSWER_REFUSED) {
-        COUNT(sh, ACL_DENIED_DELIVERY);
+        gate_on_reach_refused(s, m.topic);
         return true;
     }
     if (answer != ANSWER_LATER)

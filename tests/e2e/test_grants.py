@@ -101,6 +101,22 @@ class Grants(Asked, PartitionCase):
             until(lambda: sum(counts()) == published + denied, 30, nodes.log)
             self.assertEqual(counts(), [published, denied], (first, second))
 
+    def test_a_servers_will_ends_with_it_also_without_an_acl(self) -> None:
+        node = self.node(WORKERS)
+        self.switch([node], "server")
+        client = self.connected(node, connect={"will": wire.Will("yes/will", b"gone", 1)})
+        self.switch([node], "plugin")
+        client.close()
+        until(lambda: node.counted("authorization.deny.will") + node.counted("messages.will.published"), 20, node.log)
+        self.assertEqual(node.counted("messages.will.published"), 0)
+
+    def test_why_names_the_grantor_that_is_gone(self) -> None:
+        node = self.node(self.common)
+        self.switch([node], "plugin")
+        self.subscribed(node, "lamp")
+        self.switch([node], "server")
+        self.assertIn("the server or plugin that had allowed it is gone", node.cli("ctl", "why", "client", "lamp", "topic", "yes/news").stdout)
+
     def test_a_leader_with_another_grantor_leaves_the_verdict_to_the_clients_node(self) -> None:
         nodes = self.replicated(self.common)
         self.switch(nodes, "server")

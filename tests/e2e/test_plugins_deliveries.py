@@ -90,6 +90,15 @@ class Deliveries(PartitionCase, PluginCase):
                 client = self.stored(node.start(), "lamp")
                 self.assert_gets_all(client)
 
+    def test_why_tells_of_a_plugins_denial(self) -> None:
+        nodes = self.replicated(self.settings(witness()))
+        clients = {f"lamp{n}": self.subscribed(nodes[0], f"lamp{n}") for n in range(6)} | {"clean": self.connected(nodes[0], "clean")}
+        clients["clean"].subscribe("#", qos=1)
+        self.publish(self.connected(nodes[1]), "secret/x", "t/x")
+        for name, client in clients.items():
+            self.assertEqual(client.recv_publish().topic, "t/x")
+            self.assertRegex(nodes[2].cli("ctl", "why", "client", name, "topic", "secret/x").stdout, "^No: .*A plugin has denied it")
+
     def test_a_message_that_ends_the_plugin_is_given_to_it_twice(self) -> None:
         node = self.node(self.settings(probe("c")))
         client = self.subscribed(node, "lamp")

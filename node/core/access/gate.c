@@ -4,7 +4,6 @@
 #include "node/core/access/tenant.h"
 #include "node/core/clock/own_time.h"
 
-#include "node/auth/jwt.h"
 #include "node/core/history/reader_filter.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
@@ -18,7 +17,7 @@
 
 #include <stdlib.h>
 
-enum { TOPIC_KEPT_MAX = 512, LOG_EVERY_MS = 1000 };
+enum { TOPIC_KEPT_MAX = 512 };
 
 /* A subscription's pass: in its high bits the round of rules that it was held against, in the low ones the
  * answer. */
@@ -261,61 +260,7 @@ struct gate_standing gate_stands_filter(struct shard *sh, struct session *s, uns
     return (struct gate_standing){v.is_open, v.allows};
 }
 
-/* ---- refusals ------------------------------------------------------------------------------------- */
-
-/* One line a second at most: who is refused chooses how often. */
-static bool refusal_log_is_due(struct shard *sh)
-{
-    struct gate *g = &sh->gate;
-    if (!g->logged_ms || sh->now_ms >= g->logged_ms + LOG_EVERY_MS)
-        return true;
-    g->unlogged++;
-    return false;
-}
-
-static void refusal_log(struct shard *sh, const struct acl_client *c, const char *what, struct bytes topic,
-                        const char *why)
-{
-    char id[LOG_ESCAPED_MAX], user[LOG_ESCAPED_MAX], on[LOG_ESCAPED_MAX];
-    struct gate *g = &sh->gate;
-    LOG(sh->node->conf.log, LOG_NOTICE,
-        "acl refused action=%s client=\"%s\" username=\"%s\" topic=\"%s\" why=\"%s\" unlogged_before=%llu",
-        what, log_escape(id, c->client_id), log_escape(user, jwt_name_shown(c->username)),
-        log_escape(on, topic), why, (unsigned long long)g->unlogged);
-    g->logged_ms = sh->now_ms;
-    g->unlogged = 0;
-}
-
-const char *gate_why(const struct shard *sh, const struct acl *own, struct verdict verdict)
-{
-    if (verdict.by == VERDICT_SERVER)
-        return "Denied by the authorization server";
-    if (verdict.by == VERDICT_HIDDEN)
-        return "Denied: $SYS is hidden from clients with a mountpoint";
-    if (verdict.by == VERDICT_TENANT)
-        return "Denied: the topic and the session are not of the same tenant";
-    if (verdict.by == VERDICT_NO_USER)
-        return "Denied: the user of this session has been deleted";
-    if (verdict.by == VERDICT_NO_SERVER)
-        return "Denied: the authorization server does not answer";
-    return acl_why(verdict.by == VERDICT_OWN ? own : sh->gate.acl, verdict.rule);
-}
-
-static const char *refusal_why(struct shard *sh, struct acl *own, struct verdict verdict)
-{
-    if (verdict.by == VERDICT_FILE || verdict.by == VERDICT_OWN)
-        acl_count_refusal(verdict.by == VERDICT_OWN ? own : sh->gate.acl, verdict.rule);
-    return gate_why(sh, own, verdict);
-}
-
-static const char *refuse(struct shard *sh, const struct acl_client *c, struct acl *own, const char *what,
-                          struct bytes topic, struct verdict verdict)
-{
-    const char *why = refusal_why(sh, own, verdict);
-    if (refusal_log_is_due(sh))
-        refusal_log(sh, c, what, topic, why);
-    return why;
-}
+/* ---- requests ------------------------------------------------------------------------------------- */
 
 uint64_t gate_topic_hash(const struct shard *sh, struct bytes topic)
 {
@@ -346,11 +291,11 @@ const char *gate_publish(struct shard *sh, struct session *s, const struct match
     if (likely(verdict.allows))
         return NULL;
     COUNT(sh, ACL_DENIED_PUBLISH);
-    const char *why = refusal_why(sh, s->ident->own, verdict);
-    if (unlikely(
-            refusal_log_is_due(sh))) { /* a client that is denied all the time costs no more than another */
+    const char *why = gate_refusal_why(sh, s->ident->own, verdict);
+    if (unlikely(gate_refusal_log_is_due(
+            sh))) { /* a client that is denied all the time costs no more than another */
         struct acl_client c = gate_client(sh, s);
-        refusal_log(sh, &c, "publish", topic, why);
+        gate_refusal_log(sh, &c, "publish", topic, why);
     }
     return why;
 }
@@ -374,7 +319,7 @@ const char *gate_subscribe(struct shard *sh, struct session *s, const struct res
         return NULL;
     COUNT(sh, ACL_DENIED_SUBSCRIBE);
     struct acl_client c = gate_client(sh, s);
-    return refuse(sh, &c, s->ident->own, "subscribe", f->past.n ? f->past : f->text, verdict);
+    return gate_refuse(sh, &c, s->ident->own, "subscribe", f->past.n ? f->past : f->text, verdict);
 }
 
 const char *gate_will(const struct conn *c, struct bytes client_id, struct bytes username,
@@ -392,16 +337,21 @@ const char *gate_will(const struct conn *c, struct bytes client_id, struct bytes
         return NULL;
     COUNT(sh, ACL_DENIED_WILL);
     struct acl_client who = gate_client_of_connect(c, client_id, username, address);
-    return refuse(sh, &who, conn_extra(c)->acl, "will", topic, verdict);
+    return gate_refuse(sh, &who, conn_extra(c)->acl, "will", topic, verdict);
 }
 
 bool gate_lets_will(struct shard *sh, struct session *s, const struct message_in *will)
 {
-    if (!sh->gate.acl)
+    const bool has_lapsed = gate_grant_has_lapsed(&sh->gate, s->will_grantors);
+    if (!sh->gate.acl && !has_lapsed)
         return true;
+    const struct acl_client c = gate_client(sh, s);
     const struct bytes topic = mount_off(s->mount, delayed_topic(will->topic, own_time_clock(sh)));
-    struct verdict verdict =
-        gate_judge_topic(sh, s, acl_request(ACL_PUBLISH, will->qos, will->retain), topic);
+    struct verdict verdict = {.is_open = true};
+    if (sh->gate.acl)
+        verdict = gate_judge_topic(sh, s, acl_request(ACL_PUBLISH, will->qos, will->retain), topic);
+    if (verdict.is_open && has_lapsed) /* the present grantor is asked only at a CONNECT */
+        verdict = (struct verdict){.by = VERDICT_NO_GRANTOR};
     /* The will was allowed at its CONNECT, perhaps by entries that this node does not have. */
     const bool has_other_acl =
         gate_is_foreign(sh, s) || (s->ident->is_partial && sh->settings->acl_by_client);
@@ -409,8 +359,7 @@ bool gate_lets_will(struct shard *sh, struct session *s, const struct message_in
         (verdict.is_open && gate_honours(&sh->gate, s->will_grantors)))
         return true;
     COUNT(sh, ACL_DENIED_WILL);
-    struct acl_client c = gate_client(sh, s);
-    refuse(sh, &c, s->ident->own, "will", topic, verdict);
+    gate_refuse(sh, &c, s->ident->own, "will", topic, verdict);
     return false;
 }
 
@@ -421,7 +370,7 @@ static bool denial_is_deferred(struct shard *sh, struct session *s, struct bytes
     if (gate_defers_denial(sh, s, verdict))
         return true;
     COUNT(sh, ACL_DENIED_DELIVERY); /* not logged: nobody did wrong */
-    const char *why = refusal_why(sh, s->ident->own, verdict);
+    const char *why = gate_refusal_why(sh, s->ident->own, verdict);
     note_session(s, JOURNAL_DELIVERY_DENIED, topic, 0, why);
     return false;
 }

@@ -66,6 +66,8 @@ const char *gate_subscription_denial(struct shard *sh, const struct subscription
 bool gate_lets_reach(struct shard *sh, struct session *s, struct bytes topic);
 /* May the reader of a history see this topic? grantors: those of its filter. */
 bool gate_lets_reach_granted(struct shard *sh, struct session *s, struct bytes topic, uint8_t grantors);
+/* Counts and notes a message that a feature has refused, see told_reach. */
+void gate_on_reach_refused(struct session *s, struct bytes topic);
 /* Returns true if an entry about $history denies this topic to a reader. prefix: its $history/FROM/. */
 bool gate_denies_past(struct shard *sh, struct session *s, struct bytes prefix, struct bytes topic);
 /* Returns why a reader may see no topic of its mounted filter at all, or NULL. Nothing is counted. */

@@ -289,6 +289,8 @@ const char *gate_explain(struct shard *sh, struct session *s, unsigned action, s
         return NULL;
     if (verdict.is_open && gate_honours(&sh->gate, action == ACL_PUBLISH ? GRANTOR_ANY : s->grantors))
         return NULL; /* a server or a plugin decides, or has decided */
+    if (verdict.is_open && gate_grant_has_lapsed(&sh->gate, s->grantors))
+        verdict.by = VERDICT_NO_GRANTOR;
     return gate_why(sh, s->ident->own, verdict);
 }
 

@@ -2,20 +2,21 @@
 #ifndef COVEY_CORE_GATE_I_H
 #define COVEY_CORE_GATE_I_H
 
-/* Between gate.c, gate_judge.c and gate_ask.c. */
+/* Between the files of the gate. */
 
 #include "node/core/access/gate.h"
 #include "node/core/access/state.h"
 
 enum verdict_by {
-    VERDICT_FILE,      /* a rule of the file, or none fits */
-    VERDICT_OWN,       /* one of the client's own rules */
-    VERDICT_SUPERUSER, /* no rule concerns it */
-    VERDICT_SERVER,    /* the authorization server has said so */
-    VERDICT_NO_SERVER, /* it does not answer */
-    VERDICT_TENANT,    /* the topic and the session are not of the same tenant */
-    VERDICT_HIDDEN,    /* $SYS is hidden from clients with a mountpoint */
-    VERDICT_NO_USER,   /* the session's user has been deleted */
+    VERDICT_FILE,       /* a rule of the file, or none fits */
+    VERDICT_OWN,        /* one of the client's own rules */
+    VERDICT_SUPERUSER,  /* no rule concerns it */
+    VERDICT_SERVER,     /* the authorization server has said so */
+    VERDICT_NO_SERVER,  /* it does not answer */
+    VERDICT_TENANT,     /* the topic and the session are not of the same tenant */
+    VERDICT_HIDDEN,     /* $SYS is hidden from clients with a mountpoint */
+    VERDICT_NO_USER,    /* the session's user has been deleted */
+    VERDICT_NO_GRANTOR, /* its grantor has been replaced by one of the other kind */
 };
 
 struct verdict {
@@ -103,6 +104,15 @@ bool gate_queues_without_user(const struct shard *sh, const struct session *s);
 
 /* Why not, for the client. own: its rules, NULL: it has none. */
 const char *gate_why(const struct shard *sh, const struct acl *own, struct verdict verdict);
+/* The same, and counts the refusal for its rule. */
+const char *gate_refusal_why(struct shard *sh, struct acl *own, struct verdict verdict);
+/* One line a second at most: who is refused chooses how often. */
+bool gate_refusal_log_is_due(struct shard *sh);
+void gate_refusal_log(struct shard *sh, const struct acl_client *c, const char *what, struct bytes topic,
+                      const char *why);
+/* gate_refusal_why(), with a line in the log if that is due. */
+const char *gate_refuse(struct shard *sh, const struct acl_client *c, struct acl *own, const char *what,
+                        struct bytes topic, struct verdict verdict);
 /* Whether another node, whose ACL may be another one, authorizes the session's client. */
 bool gate_is_foreign(const struct shard *sh, const struct session *s);
 /* Returns true if this denial is left to the node that passes the message to the client. */
@@ -132,6 +142,11 @@ static inline bool gate_asks_others(const struct gate *g)
 static inline bool gate_honours(const struct gate *g, uint8_t grantors)
 {
     return (gate_grantors(g) & grantors) != 0;
+}
+/* Whether the node has a grantor, but not that of this grant. */
+static inline bool gate_grant_has_lapsed(const struct gate *g, uint8_t grantors)
+{
+    return grantors && gate_asks_others(g) && !gate_honours(g, grantors);
 }
 
 #endif

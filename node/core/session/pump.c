@@ -43,7 +43,6 @@ static void send_slot(struct session *s, struct slot *slot, uint64_t seq, enum a
         }
         if (unlikely(sh->gate.acl != NULL) &&
             (is_denied || !gate_lets_reach(sh, s, msg_view(slot->msg, sh->wall_ms).topic))) {
-            sh->counters.v[C_ACL_DENIED_DELIVERY] += is_denied;
             if (slot->is_of_history)
                 history_reader_on_denied(s, slot);
             session_acked(s, seq); /* the rules have changed since it was queued */
@@ -174,6 +173,8 @@ static bool queue_send(struct session *s)
         enum answer said = POINT_IS_ON(s->shard, reach) ? reach_ask(s, slot, &m) : ANSWER_GO_ON;
         if (unlikely(said == ANSWER_LATER))
             return false; /* whoever was asked will call again */
+        if (unlikely(said == ANSWER_REFUSED))
+            gate_on_reach_refused(s, m.topic);
         send_slot(s, slot, seq, said, &m);
     }
     /* Release 0.2.0 has stored counts that include messages which it did not store. */

@@ -152,7 +152,8 @@ void edge_pump(struct edge *e)
         const enum answer said = POINT_IS_ON(sh, reach) ? points_ask_reach(sh, &t) : ANSWER_GO_ON;
         if (said == ANSWER_LATER)
             return;
-        sh->counters.v[C_ACL_DENIED_DELIVERY] += said == ANSWER_REFUSED;
+        if (said == ANSWER_REFUSED)
+            gate_on_reach_refused(e->proxy, d.p.m.topic);
         d.how.retain = d.p.m.retain;
         if (said != ANSWER_CHANGED && slot->msg->shares_payload)
             d.p.msg = msg_ref(slot->msg);
