@@ -292,8 +292,8 @@ const char *gate_publish(struct shard *sh, struct session *s, const struct match
         return NULL;
     COUNT(sh, ACL_DENIED_PUBLISH);
     const char *why = gate_refusal_why(sh, s->ident->own, verdict);
-    if (unlikely(gate_refusal_log_is_due(
-            sh))) { /* a client that is denied all the time costs no more than another */
+    /* A client that is denied all the time costs no more than another. */
+    if (unlikely(gate_refusal_log_is_due(sh))) {
         struct acl_client c = gate_client(sh, s);
         gate_refusal_log(sh, &c, "publish", topic, why);
     }
