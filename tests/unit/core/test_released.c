@@ -177,7 +177,8 @@ static void records_name_their_sole_grantor(void **state)
     static const char *const wills[] = {"0a0161", "0a0161800101f80101", "0a0161800101f80102", "0a0161800101"};
     uint8_t packed[32];
     (void)state;
-    for (uint8_t grantors = 0; grantors <= GRANTOR_ANY; grantors++) {
+    for (size_t i = 0; i < array_len(subs); i++) {
+        const uint8_t grantors = (uint8_t)i;
         struct record_sub sub = {.filter = a, .grantors = grantors};
         record_sub_put(packed, &sub);
         assert_hex(bytes_of(packed, record_sub_size(&sub)), subs[grantors]);
