@@ -92,6 +92,12 @@ def environment(more=None):
 _libc = ctypes.CDLL(None)
 
 
+def process_freeze(process: subprocess.Popen) -> None:
+    """SIGSTOP. Returns when all threads stand still: on a busy machine they go on for a while after the signal."""
+    process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+
 def die_with_parent():
     """In the child: no broker outlives a test run, however that ends."""
     _libc.prctl(1, signal.SIGKILL)      # PR_SET_PDEATHSIG
@@ -256,9 +262,7 @@ class Node:
             self.process.wait(30)
 
     def freeze(self):
-        """SIGSTOP. Returns when all threads stand still: on a busy machine they go on for a while after the signal."""
-        self.process.send_signal(signal.SIGSTOP)
-        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        process_freeze(self.process)
 
     def thaw(self):
         self.process.send_signal(signal.SIGCONT)

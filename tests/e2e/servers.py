@@ -21,7 +21,7 @@ import urllib.request
 from typing import Any
 
 import mqttlib
-from harness import Port, accepts, certs, die_with_parent, made_once, until
+from harness import Port, accepts, certs, die_with_parent, made_once, process_freeze, until
 from tcp_proxy import TcpProxy  # noqa: F401  (tests import it with the servers)
 
 SMALL_LOG = "--innodb-log-file-size=4M"     # MariaDB's default, 96 MB, would be copied for each test
@@ -72,7 +72,7 @@ class Process:
 
     def freeze(self):
         """It takes connections, as the system does that for it, and says nothing."""
-        self.process.send_signal(signal.SIGSTOP)
+        process_freeze(self.process)
 
     def thaw(self):
         self.process.send_signal(signal.SIGCONT)

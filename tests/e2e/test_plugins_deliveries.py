@@ -20,8 +20,12 @@ class Deliveries(PartitionCase, PluginCase):
         return {"node.workers": 4, "authorization.file": str(acl), "plugins.mosquitto": {"probe": plugin}}
 
     def signal(self, node: Node, number: int) -> None:
+        """After SIGSTOP, waits until all threads of the plugin stand still."""
         until(lambda: self.state(node) == "running", 20, node.log)
-        os.kill(int(self.shown(node)["pid"]), number)
+        pid = self.shown(node)["pid"]
+        os.kill(int(pid), number)
+        if number == signal.SIGSTOP:
+            until(lambda: all(") T " in stat.read_text() for stat in pathlib.Path("/proc", pid, "task").glob("*/stat")), 20, node.log)
 
     def subscribed(self, node: Node, client_id: str) -> Raw:
         until(lambda: self.state(node) == "running", 20, node.log)
