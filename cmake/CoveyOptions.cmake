@@ -82,6 +82,9 @@ if(COVEY_TESTS OR COVEY_SANITIZE)
   find_program(COVEY_MOLD mold) # links some 300 tests in a quarter of the time
   if(COVEY_MOLD AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
     add_link_options(-fuse-ld=mold -Wl,--no-threads) # ninja keeps the cores busy
+    # If the code ends in the last bytes of a page, mold 1.10 puts .tbss and the start of RELRO into a page
+    # that is not mapped, and the program cannot be loaded. With this option, data begins on its own page.
+    add_link_options(-Wl,-z,separate-code)
   endif()
 endif()
 # Plain ar and ranlib load the plugins of all installed compilers, which takes far longer than their work.
