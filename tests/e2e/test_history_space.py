@@ -119,12 +119,12 @@ class ThreeNodes(HistoryCase):
         nodes.start()
         self.await_spread(nodes)
         self.recording(nodes[0])
-        self.flood(nodes[0], "t/x", range(400))
+        self.flood(nodes[0], "t/x", range(200))
         name = until(lambda: shown(nodes[0]).get("node"), 30, nodes.log)
         leader = [nodes.name(i) for i in range(3)].index(name)
         free = os.statvfs(disks[leader])
         # A quarter of a small store is its reserve. With five eighths in use it is nearly full, whatever size its file has.
-        left = 400 * 50_000 * 8 // 5 - figures(nodes[leader])["replicated.bytes.file"]
+        left = 200 * 50_000 * 8 // 5 - figures(nodes[leader])["replicated.bytes.file"]
         with open(os.path.join(disks[leader], "other"), "wb") as other:
             os.posix_fallocate(other.fileno(), 0, free.f_bavail * free.f_frsize - left)
         until(lambda: shown(nodes[0]).get("node", name) != name or nodes[leader].counted("history.trimmed"), 60, nodes.log)
