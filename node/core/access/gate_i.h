@@ -104,7 +104,7 @@ bool gate_queues_without_user(const struct shard *sh, const struct session *s);
 
 /* Why not, for the client. own: its rules, NULL: it has none. */
 const char *gate_why(const struct shard *sh, const struct acl *own, struct verdict verdict);
-/* The same, and counts the refusal for its rule. */
+/* Returns gate_why(), and counts the refusal for its rule. */
 const char *gate_refusal_why(struct shard *sh, struct acl *own, struct verdict verdict);
 /* One line a second at most: who is refused chooses how often. */
 bool gate_refusal_log_is_due(struct shard *sh);
