@@ -177,6 +177,7 @@ class Revocations(SourceCase):
         node = self.node_with(request_timeout="60s", user_query=self.store.record["user_query"].replace("mqtt_user", "mqtt_user, stall()"))
         client = self.login(node, "anna")
         self.store.ask("INSERT INTO brake VALUES (1)")
+        node.ask("auth", "refresh")     # the question about all users is not late before the refresh interval ends
         node.ask("auth", "refresh", "anna")
         until(lambda: "revocations_late" in node.ask("alarms"), 50, node.log)
         self.assertRegex(node.ask("auth", "sources"), r"revocations are \d+ s late")

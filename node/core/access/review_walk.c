@@ -160,10 +160,11 @@ static uint32_t *tenant_packets(struct reviews *v, uint64_t tenant_key)
     return &v->tenant_packets[tenant_key % array_len(v->tenant_packets)];
 }
 
-/* The question for a denial may wait behind many others. Its answer will be ignored. */
-static void denial_question_abandon(struct gate_ident *i)
+/* A question that no operator has requested may wait behind many others, and raises no alarm meanwhile. Its
+ * answer will be ignored. */
+static void unrequested_question_abandon(struct gate_ident *i)
 {
-    if (!i->reviewed || !review_lane_is_of_denials(container_of(i->reviewed, struct review, session)->lane))
+    if (!i->reviewed || container_of(i->reviewed, struct review, session)->lane == REVIEW_REQUESTED)
         return;
     *i->reviewed = NULL;
     i->reviewed = NULL;
@@ -176,7 +177,7 @@ static void sources_ask(struct session *s, enum review_lane_id id)
     const struct vet_ops *ops = sh->node->conf.vet;
     gate_client(sh, s);
     if (id == REVIEW_REQUESTED)
-        denial_question_abandon(s->ident);
+        unrequested_question_abandon(s->ident);
     if (s->ident->reviewed) {
         queue_add_later(s, id);
         return;
