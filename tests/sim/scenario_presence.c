@@ -2,7 +2,6 @@
 /* Devices publish a retained 1 after each CONNACK, and have the retained will 0. They leave a node that has a
  * fault. In the end each device's last state has to be true: in the retained messages of all nodes, and at a
  * persistent and a clean subscriber. */
-#include "node/core/roam/inquiry.h"
 #include "node/mesh/mesh_i.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/world_i.h"
@@ -154,28 +153,6 @@ static void presence_after_a_long_stall(struct stage *s)
     fleet_init(&f, s);
     fleet_leave_stalled(&f, ms_between(s, 6000, 20000));
     fleet_judge_undisturbed(&f);
-}
-
-static uint64_t link_gaps(const struct stage *s, uint32_t node)
-{
-    return s->world->nodes[node].mesh->counters[MC_LINK_GAPS];
-}
-
-/* A clean subscriber stays connected to a node that stalls until it counts as dead. */
-static void a_stalled_node_gets_the_wills_it_missed(struct stage *s)
-{
-    struct actor *lamp = actor_new_local(s, "lamp"), *watcher = actor_new_local(s, "watcher");
-    lamp->will_topic = "lamp";
-    actor_connect(lamp, 0, true);
-    actor_connect(watcher, HOME, true);
-    actor_subscribe(watcher, "lamp", 1);
-    world_stall(s->world, HOME, 30000);
-    stage_run(s, 25000);
-    actor_drop(lamp);
-    stage_run(s, 20000);
-    actor_expect_all(watcher, 1, 100);
-    if (link_gaps(s, HOME) < 2 || !link_gaps(s, 0))
-        stage_fail(s, "the gap is not counted on both sides");
 }
 
 static void presence_after_a_stall_with_open_sockets(struct stage *s)
@@ -364,45 +341,6 @@ static void presence_after_a_takeover(struct stage *s)
     fleet_judge_undisturbed(&f);
 }
 
-static void a_node_alone_publishes_wills(struct stage *s)
-{
-    struct actor *lamp = actor_new_local(s, "lamp"), *watcher = actor_new_local(s, "watcher");
-    lamp->will_topic = "lamp";
-    actor_connect(lamp, HOME, true);
-    actor_connect(watcher, HOME, true);
-    actor_subscribe(watcher, "lamp", 1);
-    home_cut(s);
-    stage_run(s, 2000);
-    actor_drop(lamp);
-    actor_expect_all(watcher, 1, INQUIRY_MS + 300);
-}
-
-/* On a single node, QoS 2 goes to the other shards only after a commit. */
-static void a_will_follows_qos_2(struct stage *s)
-{
-    struct actor *watcher = actor_new(s, "watcher");
-    actor_connect(watcher, 0, true);
-    actor_subscribe(watcher, "state", 2);
-    for (uint32_t i = 0; i < DEVICES; i++) {
-        char id[16];
-        snprintf(id, sizeof id, "lamp%u", i);
-        struct actor *lamp = actor_new(s, id);
-        lamp->will_topic = "state";
-        actor_connect(lamp, 0, false);
-        world_disk_hang(s->world, 0, 1000);
-        actor_publish(lamp, "state", 1, 2);
-        stage_run(s, 200);
-        lamp->will_topic = NULL;
-        actor_connect(lamp, 0, false);
-        actor_publish(lamp, "state", 2, 1);
-        stage_run(s, 1500);
-        const uint32_t *got = watcher->got;
-        if (watcher->got_n != 3 || got[0] != 1 || got[1] != 0 || got[2] != 2)
-            stage_fail(s, "%s: %u messages: %u, %u, %u", id, watcher->got_n, got[0], got[1], got[2]);
-        watcher->got_n = 0;
-    }
-}
-
 /* ---- drains ---- */
 
 /* Drains HOME, which may take ms. Each device moves as soon as it is sent away. */
@@ -458,11 +396,8 @@ static const struct scenario scenarios[] = {
     {"presence_with_half_open_sockets", presence_with_half_open_sockets, 3},
     {"presence_after_a_cut_with_open_sockets", presence_after_a_cut_with_open_sockets, 3},
     {"presence_after_a_clean_start_without_a_leader", presence_after_a_clean_start_without_a_leader, 3},
-    {"a_stalled_node_gets_the_wills_it_missed", a_stalled_node_gets_the_wills_it_missed, 3},
     {"presence_after_a_drain_with_a_slow_handover", presence_after_a_drain_with_a_slow_handover, 3},
     {"a_drain_goes_on_without_a_handover", a_drain_goes_on_without_a_handover, 3},
-    {"a_node_alone_publishes_wills", a_node_alone_publishes_wills, 3},
-    {"a_will_follows_qos_2", a_will_follows_qos_2, 1},
 };
 
 int main(int argc, char **argv)

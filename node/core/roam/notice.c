@@ -21,19 +21,19 @@
 enum {
     NOTICE_HEAD_BYTES = 1 + 8,
     NOTICES_BYTES_MAX = 64 << 20, /* of a node */
-    SLOW_LINK_MS = 500,           /* an answer that takes so long means that the report was held up too */
 };
 
 struct notice {
-    struct peer_query query; /* its stamp: when the report was delivered */
+    struct peer_query query; /* its stamp: when the report was delivered, as far as the members are told */
     uint64_t claim;          /* the stamp by which this node holds the client id; 0: it does not */
-    uint64_t since_ms;       /* of the report; once delivered, of the notice */
+    uint64_t since_ms;       /* of the report */
     uint64_t source_number;  /* of the shard's local source before the report */
     uint64_t forwarded;      /* the peers whose links may still have the report, a bit each */
+    uint64_t confirmed;      /* the stamp of the last confirmation by one of them */
     uint32_t link_changes;   /* at the time of the report */
     bool is_new;             /* of this turn */
-    bool is_delivered;
-    bool follows_notice; /* a notice has closed the connection */
+    bool is_delivered;       /* to the partitions */
+    bool follows_notice;     /* a notice has closed the connection */
     uint8_t key[sizeof NOTICE_PREFIX - 1 + 8];
     uint8_t value[];
 };
@@ -71,9 +71,17 @@ static void notice_store(struct shard *sh, struct notice *n)
                 bytes_of(n->value, NOTICE_HEAD_BYTES + n->query.client_id.n));
 }
 
+static void notice_release_id(struct shard *sh, struct notice *n)
+{
+    if (n->claim && !session_find(sh, n->query.client_id))
+        claim_tell_unused(sh, n->query.client_id, n->claim);
+    n->claim = 0;
+}
+
 static void notice_delete(struct shard *sh, struct peer_query *q)
 {
     struct notice *n = notice_of(q);
+    notice_release_id(sh, n);
     persist_del(sh, STORE_META, bytes_of(n->key, sizeof n->key));
     sh->notices.bytes -= notice_size(n->query.client_id);
     peer_query_del(&sh->notices.queries, &n->query);
@@ -153,36 +161,59 @@ void notice_begin_for(struct shard *sh, struct bytes client_id)
     notice_open(sh, client_id, 0, false);
 }
 
-bool notice_is_pending(const struct shard *sh, struct bytes client_id)
+static struct notice *pending_notice_find(const struct shard *sh, struct bytes client_id)
 {
-    const struct notice *n = notice_of(peer_query_find(sh, &sh->notices.queries, client_id));
-    return n && !n->is_delivered;
+    struct notice *n = notice_of(peer_query_find(sh, &sh->notices.queries, client_id));
+    return n && (!n->is_delivered || n->forwarded) ? n : NULL;
 }
 
-static void notice_visit(struct shard *sh, struct peer_query *q)
+bool notice_is_pending(const struct shard *sh, struct bytes client_id)
 {
-    notice_of(q)->forwarded &= peers_get(&sh->node->peers.live); /* the frames for a dead peer are dropped */
-    if (!q->open)
-        notice_delete(sh, q);
+    return pending_notice_find(sh, client_id) != NULL;
+}
+
+bool notice_keeps_id(const struct session *s)
+{
+    struct notice *n = pending_notice_find(s->shard, session_id(s));
+    if (n && s->stamp > n->claim)
+        n->claim = s->stamp;
+    return n != NULL;
 }
 
 /* Where disks or links are always slow, each will is late. A client that connects again at once would be
  * closed without end, so mere slowness does not close it twice in a row. */
-static void notice_send(struct shard *sh, struct notice *n)
+static uint64_t delivery_stamp(struct shard *sh, const struct notice *n)
 {
-    if (!n->follows_notice || n->link_changes != shard_link_changes(sh))
-        n->query.stamp = hlc_now(&sh->node->hlc, sh->wall_ms);
+    const bool is_spared = n->follows_notice && n->link_changes == shard_link_changes(sh);
+    return is_spared ? n->query.stamp : hlc_now(&sh->node->hlc, sh->wall_ms);
+}
+
+static void notice_send(struct shard *sh, struct notice *n, uint64_t stamp)
+{
+    n->query.stamp = stamp;
     n->is_delivered = true;
     notice_store(sh, n);
     peer_query_start(sh, &sh->notices.queries, &n->query);
 }
 
+/* A peer that confirms the notice has the report, which was before it on the link. The frames for a dead peer
+ * are dropped. */
+static void notice_visit(struct shard *sh, struct peer_query *q)
+{
+    struct notice *n = notice_of(q);
+    n->forwarded &= q->open & peers_get(&sh->node->peers.live);
+    if (n->forwarded)
+        return;
+    if (n->confirmed > q->stamp)
+        notice_send(sh, n, n->confirmed);
+    notice_release_id(sh, n);
+    if (!q->open)
+        notice_delete(sh, q);
+}
+
 static void notice_on_delivered(struct shard *sh, struct notice *n)
 {
-    n->since_ms = sh->now_ms;
-    notice_send(sh, n);
-    if (!session_find(sh, n->query.client_id))
-        claim_tell_unused(sh, n->query.client_id, n->claim);
+    notice_send(sh, n, delivery_stamp(sh, n));
     notice_visit(sh, &n->query);
 }
 
@@ -221,9 +252,8 @@ void notice_on_answer(struct shard *sh, void *mail)
     struct notice *n = notice_of(peer_query_on_answer(sh, &sh->notices.queries, m));
     if (n) {
         missed_will_on_noted(sh, m);
-        if (n->forwarded & m->peers && sh->now_ms >= n->since_ms + SLOW_LINK_MS)
-            notice_send(sh, n);
-        n->forwarded &= ~m->peers;
+        if (n->forwarded & m->peers)
+            n->confirmed = delivery_stamp(sh, n);
         notice_visit(sh, &n->query);
     }
     free(m);

@@ -41,6 +41,8 @@ void notice_begin_for(struct shard *sh, struct bytes client_id);
 /* Whether a report about this client is on its way. The node keeps the client id meanwhile, so that the next
  * CONNECT waits. */
 bool notice_is_pending(const struct shard *sh, struct bytes client_id);
+/* For a session that ends. Returns true if a pending notice now keeps its client id, and will release it. */
+bool notice_keeps_id(const struct session *s);
 /* Closes the connection of a client that has been reported as gone. */
 void notice_disconnect(struct session *s);
 

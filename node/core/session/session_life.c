@@ -118,7 +118,7 @@ static uint32_t session_clear(struct session *s)
         persist_will_end(s);
     persist_forget(s);
     CHECK(!s->is_in_doubt);
-    if (!s->partition && !notice_is_pending(s->shard, session_id(s)))
+    if (!s->partition && !notice_keeps_id(s))
         claim_tell_unheld(s);
     return s->is_backlog ? jobs : s->is_history ? s->q->queued : lost;
 }
