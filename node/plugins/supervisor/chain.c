@@ -402,26 +402,36 @@ void chain_on_response(struct supervisor *sup, struct plugin *p, struct channel 
     }
 }
 
-/* A delivery goes on waiting for its answer until the plugin counts as hung, and is sent again to the next
- * process. That happens once, since the message itself may end the plugin. now_ms 0: the process has ended.
- * Returns false if the call is to expire. */
-static bool delivery_keep(struct supervisor *sup, struct plugin *p, struct channel *ch,
-                          struct plugin_call *call, uint64_t now_ms)
+static bool call_may_wait(const struct supervisor *sup, const struct plugin *p,
+                          const struct plugin_call *call)
 {
-    if (call->q.access != PLUGIN_READ || p->conf.is_fail_open || sup->is_ending)
-        return false;
-    if (now_ms ? call->timeouts++ >= TIMEOUTS_MAX : call->exits++ > 0)
-        return false;
-    if (now_ms) {
-        call->until_ms = now_ms + p->conf.timeout_ms;
-        list_push(&ch->pending, &call->link);
-    } else {
-        call->remaining_events |= call->sent_events;
-        call->position = p->number - 1;
-        call->timeouts = 0;
-        advance(sup, call);
+    return call->q.access == PLUGIN_READ && !p->conf.is_fail_open && !sup->is_ending;
+}
+
+/* A delivery goes on waiting for its answer until the plugin counts as hung. */
+static void call_on_timeout(struct supervisor *sup, struct plugin *p, struct channel *ch,
+                            struct plugin_call *call, uint64_t now_ms)
+{
+    if (!call_may_wait(sup, p, call) || call->timeouts++ >= TIMEOUTS_MAX) {
+        call_expire(sup, p, call);
+        return;
     }
-    return true;
+    call->until_ms = now_ms + p->conf.timeout_ms;
+    list_push(&ch->pending, &call->link);
+}
+
+/* A delivery is sent again to the plugin's next process. That happens once, since the message itself may end
+ * the plugin. */
+static void call_on_exit(struct supervisor *sup, struct plugin *p, struct plugin_call *call)
+{
+    if (!call_may_wait(sup, p, call) || call->exits++ > 0) {
+        call_expire(sup, p, call);
+        return;
+    }
+    call->remaining_events |= call->sent_events;
+    call->position = p->number - 1;
+    call->timeouts = 0;
+    advance(sup, call);
 }
 
 static uint32_t channel_expire(struct supervisor *sup, struct plugin *p, struct channel *ch, uint64_t now_ms)
@@ -433,8 +443,10 @@ static uint32_t channel_expire(struct supervisor *sup, struct plugin *p, struct 
             break;
         list_del(&call->link);
         n++;
-        if (!delivery_keep(sup, p, ch, call, now_ms))
-            call_expire(sup, p, call);
+        if (now_ms)
+            call_on_timeout(sup, p, ch, call, now_ms);
+        else
+            call_on_exit(sup, p, call);
     }
     return n;
 }
