@@ -5,7 +5,7 @@ import time
 
 import netns
 from cluster import Cluster
-from harness import LAST_RELEASE, Node, Raw, released, until, wire
+from harness import LAST_RELEASE, Node, Raw, mqttlib, released, until, wire
 from partitions import STORED, PartitionCase
 from test_rules_presence import PRESENCE
 
@@ -13,6 +13,7 @@ SUBNET = "10.82.1"
 SETTINGS = {**PRESENCE, "node.workers": 4}
 MOVED = [f"dev-{kind}{n}" for kind, count in (("clean", 6), ("stored", 16)) for n in range(count)]     # each node leads some
 GONE = [f"dev-clean-gone{n}" for n in range(4)]
+REPORTED_GONE = 0x83
 FILTERS = ["state/+", "presence/+"]
 TRUTH = {f"{kind}/{name}": name in MOVED for kind in ("state", "presence") for name in MOVED + GONE}
 
@@ -23,15 +24,20 @@ class View:
     def __init__(self, client: Raw) -> None:
         self.client = client
         self.is_online: dict[str, bool] = {}
+        self.heard: list[tuple[str, bytes]] = []
         client.send(wire.subscribe(1, [(name, 1) for name in FILTERS]))
 
     def wrong(self) -> list[str]:
         while packets := self.client.poll(0.05):
             for p in (p for p in packets if p.type == wire.PUBLISH):
                 self.client.send(wire.ack(wire.PUBACK, p.pid))
+                self.heard.append((p.topic, p.payload))
                 self.is_online[p.topic] = p.payload == b"online" if p.topic.startswith("state/") else \
                     json.loads(p.payload)["event"] == "client.connected"
         return [topic for topic, truth in TRUTH.items() if self.is_online.get(topic) != truth]
+
+    def history(self, topic: str) -> list[bytes]:
+        return [payload for name, payload in self.heard if name == topic]
 
 
 class LastState(PartitionCase):
@@ -39,7 +45,10 @@ class LastState(PartitionCase):
         is_clean = "clean" in name
         client: Raw = self.connected(node, name, [] if is_clean else STORED, is_clean,
                                      {"will": wire.Will(f"state/{name}", b"offline", 1, True)}, timeout=30)
-        client.publish(f"state/{name}", b"online", qos=1, retain=True)
+        try:
+            client.publish(f"state/{name}", b"online", qos=1, retain=True)
+        except mqttlib.Closed:      # it has connected before the late will reached the last node
+            self.assertEqual([(p.type, p.reason) for p in client.inbox], [(wire.DISCONNECT, REPORTED_GONE)])
         return client
 
     def begin(self, nodes: Cluster) -> list[Raw]:
@@ -58,15 +67,20 @@ class LastState(PartitionCase):
             for name, device in self.devices.items():
                 if device.poll(0.001) or device.eof:
                     self.devices[name] = self.announced(nodes[0], name)
-            return sorted({topic for view in views for topic in view.wrong()})
+            closed = [name for name, device in self.devices.items() if device.eof]
+            return closed + [topic for view in views for topic in view.wrong()]
+
+        def histories(views: list[View]) -> str:
+            return "".join(f"\nsubscriber {n} is wrong about {topic}: {view.history(topic)}"
+                           for n, view in enumerate(views) for topic in view.wrong())
 
         def has_caught_up() -> bool:
             return not any("" in nodes.leads(i) for i in range(3)) and self.is_retained(nodes[0], "back")
 
         self.connected(nodes[2], timeout=30).publish("back", b"x", retain=True)
         until(has_caught_up, 60, nodes.told)
-        until(lambda: not wrong(self.views), 30, lambda: f"subscribers are wrong about {wrong(self.views)}")
-        until(lambda: not wrong(self.views + self.retained(nodes)), 30, lambda: f"wrong: {wrong(self.views + self.retained(nodes))}")
+        until(lambda: not wrong(self.views), 30, lambda: histories(self.views))
+        until(lambda: not wrong(self.views + self.retained(nodes)), 30, lambda: histories(self.views + self.retained(nodes)))
 
     def is_retained(self, node: Node, topic: str) -> bool:
         with self.connected(node) as client:
