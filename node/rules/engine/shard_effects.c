@@ -108,7 +108,7 @@ static bool republish(struct shard *sh, struct publication *trigger, const struc
     /* An outage passes, so the trigger is refused, and its publisher sends it again. */
     if (unlikely(p.failed == RC_UNSPECIFIED_ERROR) && p.pending) {
         trigger->failed = p.failed;
-        ok = effect_fail(sh, trigger, f, "The partition of a subscriber has no leader");
+        ok = effect_fail(sh, trigger, f, "The partition of a subscriber has no leader, or a slow one");
     }
     if (unlikely(ok && (p.failed || (!publication_keepers(&p) && p.refused))))
         ok = effect_fail(sh, trigger, f, "there was no room to queue or to store the message");

@@ -248,7 +248,8 @@ void outbox_await(struct source *s, struct pending *pending)
 static void overdue_note(struct shard *sh, const struct publication *p)
 {
     COUNT(sh, STREAM_OVERDUE);
-    note_message(sh, p, JOURNAL_PUBLISH_REFUSED, "The partition of a subscriber has no leader");
+    note_message(sh, p, JOURNAL_PUBLISH_REFUSED,
+                 "The partition of a subscriber has no leader, or a slow one");
 }
 
 static void entry_spill(struct send_queue *q, struct entry *e, struct pending *pending)
