@@ -62,6 +62,11 @@ uint64_t acl_digest(const struct acl *a)
     return a->digest;
 }
 
+uint64_t acl_digest_of_file(const struct acl *a)
+{
+    return a->file_digest;
+}
+
 bool acl_has_conditions(const struct acl *a)
 {
     return a && a->has_conditions;

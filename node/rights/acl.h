@@ -134,6 +134,8 @@ bool acl_is_incomplete(const struct acl *a);
 
 /* Equal for ACLs of the same text and default, on all nodes. */
 uint64_t acl_digest(const struct acl *a);
+/* As acl_digest(), but of the text that was joined to the file it tells only whether there is any. */
+uint64_t acl_digest_of_file(const struct acl *a);
 /* Returns true if a verdict may depend on the QoS or the retain flag. NULL is fine. */
 bool acl_has_conditions(const struct acl *a);
 /* Returns true if a rule has names_past. NULL is fine. */

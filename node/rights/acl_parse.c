@@ -153,6 +153,7 @@ static struct acl *parse(struct acl *a, struct bytes made, struct bytes text, st
     a->made_n = made.n;
     a->text_n = n;
     a->digest = hash_bytes(a->text, n, a->no_match);
+    a->file_digest = made.n ? ~hash_bytes(a->text + made.n, text.n, a->no_match) : a->digest;
     a->unquoted = mem_alloc(n + 1u);
     struct parser p = {.acl = a, .fault = fault, .reuse = reuse, .is_made = true, .free = a->unquoted};
     bool is_good = lines_parse(&p, bytes_of(a->text, made.n));

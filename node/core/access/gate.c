@@ -7,6 +7,7 @@
 #include "node/core/history/reader_filter.h"
 #include "node/core/mount.h"
 #include "node/core/note.h"
+#include "node/core/partition/acl_digests.h"
 #include "node/core/publication.h"
 #include "node/core/retain/delayed_topic.h"
 #include "node/core/session/session.h"
@@ -354,7 +355,8 @@ bool gate_lets_will(struct shard *sh, struct session *s, const struct message_in
         verdict = (struct verdict){.by = VERDICT_NO_GRANTOR};
     /* The will was allowed at its CONNECT, perhaps by entries that this node does not have. */
     const bool has_other_acl =
-        gate_is_foreign(sh, s) || (s->ident->is_partial && sh->settings->acl_by_client);
+        (s->partition && s->ident->edge && acl_config_differs_on(sh, s->ident->edge)) ||
+        (s->ident->is_partial && sh->settings->acl_by_client);
     if (verdict.allows || (has_other_acl && verdict.by != VERDICT_TENANT) ||
         (verdict.is_open && gate_honours(&sh->gate, s->will_grantors)))
         return true;

@@ -99,8 +99,5 @@ void gate_ident_restore(struct session *s, const struct record_identity *r);
 /* The session of this client id whose gate_ident.reached is this one; NULL: it has another connection by now.
  */
 struct session *gate_find_reached(struct shard *sh, struct bytes client_id, const void *reached);
-/* Equal on two nodes whose ACLs give a client the same verdicts. features: of the link to the other node,
- * since release 0.3.0 leaves out the user sources, and 0.4.0 the kind of grantor. */
-uint64_t gate_digest(const struct shard *sh, uint64_t features);
 
 #endif

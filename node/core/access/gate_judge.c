@@ -12,7 +12,6 @@
 #include "node/rights/identity.h"
 #include "node/core/mount.h"
 #include "node/core/shard_i.h"
-#include "proto/rpc/version.h"
 #include "proto/base/check.h"
 #include "proto/base/mem.h"
 #include "proto/base/tenant_id.h"
@@ -395,16 +394,6 @@ struct verdict gate_judge_unmatched(struct shard *sh, struct session *s)
     return s->ident->is_superuser ? of_superuser
                                   : verdict_after_file(rules_in_force(sh), own, ACL_PUBLISH,
                                                        own ? acl_rules(own) : 0, acl_rules(sh->gate.acl));
-}
-
-uint64_t gate_digest(const struct shard *sh, uint64_t features)
-{
-    const struct gate *g = &sh->gate;
-    const uint64_t of_file = g->acl && !g->is_stand_in ? acl_digest(g->acl) : 0;
-    const uint64_t of_sources = features & RPC_FEATURE_RIGHTS ? sh->reviews.changes.acl_sources : 0;
-    const uint64_t of_grantors = rpc_features_have_0_5(features) ? gate_grantors(g) : 0;
-    return (of_file + of_sources + of_grantors) << 3 | (uint64_t)gate_asks_others(g) << 2 |
-           (uint64_t)sh->settings->acl_lets_unmatched << 1 | 1;
 }
 
 bool gate_is_foreign(const struct shard *sh, const struct session *s)

@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The wills of a lost node's persistent clients are judged by the ACL that the other nodes have by then."""
+import signal
+import time
+
+from cluster import Cluster
+from harness import Raw, until, wire
+from test_bans import metric
+from test_partitions_verdicts import IDS, VerdictCase, acl_file, distinct
+
+OPEN, CLOSED = "allow all all\n", "deny all publish will/revoked\nallow all all\n"
+NAMES = IDS[:8]
+
+
+class LostNode(VerdictCase):
+    def wills_set(self, nodes: Cluster) -> Raw:
+        """Connects the clients to the last node, and returns a subscriber of their wills."""
+        for kind in ("revoked", "kept"):
+            for name in NAMES:
+                self.stored(nodes[2], f"{kind}-{name}", will=wire.Will(f"will/{kind}", f"{kind}-{name}".encode(), qos=1))
+        watcher = self.stored(nodes[0], "watcher")
+        watcher.subscribe("will/+", qos=1)
+        return watcher
+
+    def only_kept_wills_arrive(self, nodes: Cluster, watcher: Raw) -> None:
+        self.assertEqual(sorted(distinct(watcher, len(NAMES))), [f"kept-{name}".encode() for name in NAMES])
+        until(lambda: sum(metric(nodes[i], "authorization.deny.will") for i in (0, 1)) == len(NAMES), 30, nodes[0].log)
+
+    def lose_and_edit_the_database(self, number: signal.Signals) -> None:
+        nodes = self.spread({"authorization.built_in_database": True, "authorization.no_match": "deny"})
+        for entry in (("subscribe", "will/+"), ("publish", "will/kept"), ("publish", "will/revoked")):
+            nodes[0].ask("acl", "add", "allow", "all", *entry)
+        watcher = self.wills_set(nodes)
+        nodes[0].ask("acl", "del", "allow", "all", "publish", "will/revoked")
+        nodes[2].process.send_signal(number)
+        self.addCleanup(nodes[2].kill)
+        nodes[0].cli("ctl", "acl", "add", "allow", "user", "other", "publish", "other")
+        self.only_kept_wills_arrive(nodes, watcher)
+
+    def test_an_entry_that_a_dead_node_has_missed_lets_no_will_through(self) -> None:
+        self.lose_and_edit_the_database(signal.SIGKILL)
+
+    def test_an_entry_that_a_stalled_node_has_missed_lets_no_will_through(self) -> None:
+        self.lose_and_edit_the_database(signal.SIGSTOP)
+
+    def test_a_file_that_changes_after_the_loss_judges_the_wills(self) -> None:
+        acl = acl_file(OPEN)
+        nodes = self.spread({"authorization.file": str(acl)})
+        watcher = self.wills_set(nodes)
+        nodes[2].process.send_signal(signal.SIGSTOP)
+        self.addCleanup(nodes[2].kill)
+        acl.write_text(CLOSED, encoding="utf-8")
+        for i in (0, 1):
+            nodes[i].ask("acl", "reload")
+        self.only_kept_wills_arrive(nodes, watcher)
+
+    def test_a_node_that_ran_on_with_its_own_file_keeps_its_wills(self) -> None:
+        acl = acl_file(OPEN)
+        nodes = self.spread({"authorization.file": str(acl)})
+        watcher = self.wills_set(nodes)
+        acl.write_text(CLOSED, encoding="utf-8")
+        for i in (0, 1):
+            nodes[i].ask("acl", "reload")
+        time.sleep(1)       # nodes compare their ACLs ten times a second, and nothing shows the result
+        nodes[2].kill()
+        self.assertEqual(len(distinct(watcher, 2 * len(NAMES))), 2 * len(NAMES))
