@@ -185,7 +185,7 @@ cat $L/server.pem $L/ca.pem >$L/fullchain.pem; cp $L/server.key $L/privkey.pem""
 
     def test_the_example_back_end_lists_and_commands_devices(self) -> None:
         device = section_blocks("docs/guide/writing-clients.md", "A device that misses no command")[0]
-        program, typed, shown = section_blocks("docs/guide/back-ends.md", "List the devices, and send each a command")
+        typed, shown, program = section_blocks("docs/guide/back-ends.md", "List the devices, and send each a command")
         presence, key, command = typed.splitlines()
         folder = self.with_example(
             device, f"cat >command.py <<'END'\n{program.replace('limit=1000', 'limit=3')}END", presence, key, "start",
