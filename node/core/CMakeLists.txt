@@ -12,7 +12,6 @@ covey_library(NAME node_core SOURCES
   access/filter_resolve.c
   access/gate.c
   access/gate_ask.c
-  access/gate_digest.c
   access/gate_ident.c
   access/gate_judge.c
   access/gate_refusal.c

@@ -1,15 +1,40 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/core/partition/acl_digests.h"
 
-#include "node/core/access/gate_digest.h"
+#include "node/core/access/gate_i.h"
 #include "node/core/shard_i.h"
+#include "proto/rpc/version.h"
+
+/* These bits of a digest stand for a node's configuration. They leave out the entries of the built-in
+ * database, which all nodes get in time. The digest of 0.4.0 has no such part. */
+static const uint64_t digest_config_bits = UINT32_MAX;
+
+static uint64_t digest_with_settings(const struct shard *sh, uint64_t of_acl, uint64_t features)
+{
+    const uint64_t of_sources = features & RPC_FEATURE_RIGHTS ? sh->reviews.changes.acl_sources : 0;
+    const uint64_t of_grantors = rpc_features_have_0_5(features) ? gate_grantors(&sh->gate) : 0;
+    return (of_acl + of_sources + of_grantors) << 3 | (uint64_t)gate_asks_others(&sh->gate) << 2 |
+           (uint64_t)sh->settings->acl_lets_unmatched << 1 | 1;
+}
+
+/* Equal on two nodes whose ACLs give a client the same verdicts. features: of the link to the other node,
+ * since release 0.3.0 leaves out the user sources, and 0.4.0 the kind of grantor. */
+static uint64_t own_digest(const struct shard *sh, uint64_t features)
+{
+    const struct acl *acl = sh->gate.is_stand_in ? NULL : sh->gate.acl;
+    const uint64_t whole = digest_with_settings(sh, acl ? acl_digest(acl) : 0, features);
+    if (!rpc_features_have_0_5(features))
+        return whole;
+    const uint64_t of_config = digest_with_settings(sh, acl ? acl_digest_of_file(acl) : 0, features);
+    return (whole & ~digest_config_bits) | (of_config & digest_config_bits);
+}
 
 static void digest_tell(struct shard *sh, uint32_t peer)
 {
     struct partitions *all = sh->partitions;
     if (sh->number != 0 || !link_has_verdicts(all, peer))
         return;
-    const uint64_t digest = gate_digest(sh, all->links[peer].features);
+    const uint64_t digest = own_digest(sh, all->links[peer].features);
     if (all->acl_digests[peer].told == digest)
         return;
     all->acl_digests[peer].told = digest;
@@ -18,12 +43,13 @@ static void digest_tell(struct shard *sh, uint32_t peer)
 
 static bool heard_config_is(const struct peer_acl *a, uint64_t digest)
 {
-    return gate_digest_config(a->heard, a->features) == gate_digest_config(digest, a->features);
+    const uint64_t bits = rpc_features_have_0_5(a->features) ? digest_config_bits : UINT64_MAX;
+    return (a->heard & bits) == (digest & bits);
 }
 
 static bool config_differs(const struct shard *sh, const struct peer_acl *a)
 {
-    return a->had_other_config && !heard_config_is(a, gate_digest(sh, a->features));
+    return a->had_other_config && !heard_config_is(a, own_digest(sh, a->features));
 }
 
 void acl_digests_tick(struct shard *sh)
@@ -44,7 +70,7 @@ void acl_digests_on_message(struct shard *sh, const struct shard_message *m)
         a->told = 0;
     a->heard = m->acl_digest.digest;
     a->features = sh->partitions->links[m->peer].features;
-    a->had_other_config = !heard_config_is(a, gate_digest(sh, a->features));
+    a->had_other_config = !heard_config_is(a, own_digest(sh, a->features));
     digest_tell(sh, m->peer);
 }
 
@@ -71,7 +97,7 @@ bool acl_is_shared_with(const struct shard *sh, uint64_t member)
     if (peer >= PEERS_MAX)
         return peer == LINK_SELF;
     const struct peer_acl *a = &sh->partitions->acl_digests[peer];
-    return a->heard == gate_digest(sh, a->features);
+    return a->heard == own_digest(sh, a->features);
 }
 
 bool acl_config_differs_on(const struct shard *sh, uint64_t member)

@@ -3,7 +3,8 @@
 #define COVEY_CORE_PARTITION_ACL_DIGESTS_H
 
 /* Whether another node has the same ACL as this one. A leader may drop a message for a client only by an ACL
- * that the client's node has too, so each node tells the others a digest of its own. */
+ * that the client's node has too, and a will only if that node is not configured otherwise. So each node
+ * tells the others a digest of its own ACL. */
 
 #include "node/core/partition/message.h"
 
