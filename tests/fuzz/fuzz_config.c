@@ -12,16 +12,15 @@
 
 enum { ENV_MAX = 16 };
 
+/* Root's data directory may have the cluster settings of a node on this machine. */
+static const char home[] = "HOME=/nonexistent";
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static struct config *load(const char *text, size_t n, const char *const *env)
 {
-    struct config_source source = {.file = "covey.yaml",
-                                   .text = text,
-                                   .text_n = n,
-                                   .env = env,
-                                   .is_root = true,
-                                   .files = CONFIG_FILES_IGNORED};
+    struct config_source source = {
+        .file = "covey.yaml", .text = text, .text_n = n, .env = env, .files = CONFIG_FILES_IGNORED};
     struct config_report report;
     config_report_init(&report);
     struct config *conf = config_load(&source, &report);
@@ -40,7 +39,7 @@ static void shown_again(const struct config *conf)
     CHECK(out != NULL);
     config_show(conf, out);
     fclose(out);
-    struct config *again = load(text, n, NULL);
+    struct config *again = load(text, n, (const char *[]){home, NULL});
     CHECK(again != NULL);
     CHECK(again->items_n == conf->items_n);
     for (size_t i = 0; i < conf->items_n; i++) {
@@ -54,8 +53,8 @@ static void shown_again(const struct config *conf)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     modules_set(covey_modules);
-    const char *env[ENV_MAX + 1] = {NULL};
-    size_t env_n = 0;
+    const char *env[ENV_MAX + 1] = {home};
+    size_t env_n = 1;
     char *text = malloc(size + 1);
     CHECK(text != NULL);
     memcpy(text, data, size);

@@ -14,12 +14,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void start_with(const char *key, const json_t *state)
 {
+    static const char *const env[] = {"HOME=/nonexistent", NULL};
     json_t *stored = json_pack("{so}", key, setting_section_whole(state));
     struct config_report report;
     CHECK(stored != NULL);
     config_report_init(&report);
     struct config *conf = config_load(
-        &(struct config_source){.is_root = true, .files = CONFIG_FILES_IGNORED, .stored = stored}, &report);
+        &(struct config_source){.env = env, .files = CONFIG_FILES_IGNORED, .stored = stored}, &report);
     CHECK(conf != NULL);
     config_free(conf);
     config_report_fini(&report);

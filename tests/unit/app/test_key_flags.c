@@ -13,11 +13,12 @@ enum { RECORD_LINE_MAX = 400 };
 
 static struct config *load_with(const char *key, json_t *value)
 {
+    static const char *const env[] = {"HOME=/nonexistent", NULL};
     json_t *stored = json_pack("{s{ss} so}", "histories.kept", "topic", "t", key, value);
     struct config_report report;
     config_report_init(&report);
     struct config *conf = config_load(
-        &(struct config_source){.is_root = true, .files = CONFIG_FILES_IGNORED, .stored = stored}, &report);
+        &(struct config_source){.env = env, .files = CONFIG_FILES_IGNORED, .stored = stored}, &report);
     assert_non_null(conf);
     config_report_fini(&report);
     json_decref(stored);
