@@ -101,10 +101,8 @@ void mosquitto_go_auth_users(struct import *i, const struct go_auth_backends *ba
                        : strcmp(backends->hasher, "argon2id") == 0 ? "$argon2id$*"
                                                                    : "$pbkdf2-*";
     struct text_lines lines = {.rest = bytes_of(text, text ? n : 0)};
-    for (struct bytes line; text_line_next(&lines, &line);) {
+    for (struct bytes line; text_entry_next(&lines, &line);) {
         const struct import_place at = {file->value, lines.number};
-        if (!line.n || line.p[0] == '#')
-            continue;
         const struct bytes name = field_take(&line), stored = field_take(&line);
         if (!stored.n || line.n) {
             import_leave_out(i, at, "this line", "it is not NAME:HASH, and go-auth ignores it too");

@@ -257,6 +257,8 @@ void mesh_tick(struct mesh *m)
             continue;
         forward_step(m, m->peers[i]);
         shard_frames_step(m, m->peers[i]);
+        if (m->peers[i]->noted.has_other_acl != peers_has_other_acl(m->view, i))
+            peer_note(m, m->peers[i]);
         peer_leave_step(m, m->peers[i]);
     }
     peers_meet_step(m);

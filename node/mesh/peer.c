@@ -149,6 +149,7 @@ void peer_note(struct mesh *m, struct peer *p)
                             : p->noted.runs_0_4 || peers_need_0_4(m->view); /* else it gets no link */
     e.is_seen_before_0_4 = p->version ? !e.runs_0_4 : p->noted.is_seen_before_0_4;
     e.has_owner_kinds = p->version ? p->features & RPC_FEATURE_OWNER_KINDS : p->noted.has_owner_kinds;
+    e.has_other_acl = peers_has_other_acl(m->view, p->number);
     if (!e.epoch) /* for the shards, this bit is set before the next one, and cleared after it */
         peers_bit_set(&m->view->never_linked, p->number, true);
     peers_bit_set(&m->view->trusting_prefixes, p->number, roster_entry_may_trust_prefixes(&e));

@@ -57,14 +57,9 @@ bool acl_is_incomplete(const struct acl *a)
     return a->is_incomplete;
 }
 
-uint64_t acl_digest(const struct acl *a)
+struct acl_digests acl_digests(const struct acl *a)
 {
-    return a->digest;
-}
-
-uint64_t acl_digest_of_file(const struct acl *a)
-{
-    return a->file_digest;
+    return a ? a->digests : (struct acl_digests){0};
 }
 
 bool acl_has_conditions(const struct acl *a)

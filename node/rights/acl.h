@@ -132,10 +132,13 @@ void acl_unref(struct acl *a);      /* the same */
 void acl_mark_incomplete(struct acl *a);
 bool acl_is_incomplete(const struct acl *a);
 
-/* Equal for ACLs of the same text and default, on all nodes. */
-uint64_t acl_digest(const struct acl *a);
-/* As acl_digest(), but of the text that was joined to the file it tells only whether there is any. */
-uint64_t acl_digest_of_file(const struct acl *a);
+/* Each digest is equal on all nodes for ACLs with the same default and the same text. */
+struct acl_digests {
+    uint64_t of_bytes;   /* as release 0.4.0 has it */
+    uint64_t of_entries; /* comments, empty lines and the habits of editors make no difference */
+    uint64_t of_file;    /* likewise, but of the text that was joined to the file only whether there is any */
+};
+struct acl_digests acl_digests(const struct acl *a); /* all 0 for NULL */
 /* Returns true if a verdict may depend on the QoS or the retain flag. NULL is fine. */
 bool acl_has_conditions(const struct acl *a);
 /* Returns true if a rule has names_past. NULL is fine. */

@@ -22,7 +22,7 @@ struct acl {
     char *text;               /* what the rules' views look into */
     uint32_t made_n;          /* bytes of it that are not the file's */
     uint32_t text_n;
-    uint64_t digest, file_digest;
+    struct acl_digests digests;
     char *unquoted;    /* words without their quotes */
     uint8_t **trimmed; /* filters without their padding */
     uint32_t trimmed_n;

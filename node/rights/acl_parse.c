@@ -143,6 +143,17 @@ static bool lines_parse(struct parser *p, struct bytes text)
     return true;
 }
 
+static struct acl_digests digests_of(const struct acl *a)
+{
+    uint64_t of_file = hash_u64(a->made_n != 0, a->no_match);
+    struct text_lines lines = {.rest = acl_text(a)};
+    for (struct bytes line; text_entry_next(&lines, &line);)
+        of_file = hash_bytes(line.p, line.n, of_file);
+    return (struct acl_digests){.of_bytes = hash_bytes(a->text, a->text_n, a->no_match),
+                                .of_entries = hash_bytes(a->text, a->made_n, of_file),
+                                .of_file = of_file};
+}
+
 /* Takes a, which has no rules yet. */
 static struct acl *parse(struct acl *a, struct bytes made, struct bytes text, struct acl_reuse *reuse,
                          struct acl_fault *fault)
@@ -152,8 +163,7 @@ static struct acl *parse(struct acl *a, struct bytes made, struct bytes text, st
     bytes_put(bytes_put((uint8_t *)a->text, made), text);
     a->made_n = made.n;
     a->text_n = n;
-    a->digest = hash_bytes(a->text, n, a->no_match);
-    a->file_digest = made.n ? ~hash_bytes(a->text + made.n, text.n, a->no_match) : a->digest;
+    a->digests = digests_of(a);
     a->unquoted = mem_alloc(n + 1u);
     struct parser p = {.acl = a, .fault = fault, .reuse = reuse, .is_made = true, .free = a->unquoted};
     bool is_good = lines_parse(&p, bytes_of(a->text, made.n));

@@ -32,7 +32,7 @@ static struct acl *find_or_add(struct bytes text, uint64_t digest, bool is_parti
     struct bucket *b = &buckets[digest % BUCKETS];
     spin_lock(&b->lock);
     struct acl *a = b->first;
-    while (a && !(a->digest == digest && a->is_partial == is_partial && acl_try_ref(a)))
+    while (a && !(a->digests.of_bytes == digest && a->is_partial == is_partial && acl_try_ref(a)))
         a = a->next_shared;
     if (!a && fresh) {
         fresh->is_shared = true;
@@ -53,7 +53,7 @@ struct acl *acl_shared_find(struct bytes text, bool is_partial)
 
 struct acl *acl_shared_add(struct acl *a)
 {
-    struct acl *equal = find_or_add(acl_text(a), a->digest, a->is_partial, a);
+    struct acl *equal = find_or_add(acl_text(a), a->digests.of_bytes, a->is_partial, a);
     if (!equal)
         return a;
     acl_unref(a);
@@ -62,7 +62,7 @@ struct acl *acl_shared_add(struct acl *a)
 
 void acl_shared_del(const struct acl *a)
 {
-    struct bucket *b = &buckets[a->digest % BUCKETS];
+    struct bucket *b = &buckets[a->digests.of_bytes % BUCKETS];
     spin_lock(&b->lock);
     struct acl **link = &b->first;
     while (*link != a)

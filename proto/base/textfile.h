@@ -54,6 +54,15 @@ static inline bool text_line_next(struct text_lines *l, struct bytes *line)
     return true;
 }
 
+/* As text_line_next(), but it skips empty lines and comments. */
+static inline bool text_entry_next(struct text_lines *l, struct bytes *line)
+{
+    while (text_line_next(l, line))
+        if (line->n && line->p[0] != '#')
+            return true;
+    return false;
+}
+
 /* Why a file cannot be used, for people: "FILE:LINE: what". */
 struct file_fault {
     char text[512];

@@ -39,9 +39,7 @@ static json_t *lines_digest(struct bytes text)
     struct bytes line;
     text_begin(&text);
     crypto_generichash_init(&state, NULL, 0, sizeof digest);
-    for (struct text_lines lines = {.rest = text}; text_line_next(&lines, &line);) {
-        if (!line.n || line.p[0] == '#')
-            continue;
+    for (struct text_lines lines = {.rest = text}; text_entry_next(&lines, &line);) {
         crypto_generichash_update(&state, line.p, line.n);
         crypto_generichash_update(&state, (const uint8_t *)"\n", 1);
     }

@@ -2,6 +2,7 @@
 #include "node/core/partition/acl_digests.h"
 
 #include "node/core/access/gate_i.h"
+#include "node/core/roam/roster.h"
 #include "node/core/shard_i.h"
 #include "proto/rpc/version.h"
 
@@ -21,12 +22,11 @@ static uint64_t digest_with_settings(const struct shard *sh, uint64_t of_acl, ui
  * since release 0.3.0 leaves out the user sources, and 0.4.0 the kind of grantor. */
 static uint64_t own_digest(const struct shard *sh, uint64_t features)
 {
-    const struct acl *acl = sh->gate.is_stand_in ? NULL : sh->gate.acl;
-    const uint64_t whole = digest_with_settings(sh, acl ? acl_digest(acl) : 0, features);
+    const struct acl_digests d = acl_digests(sh->gate.is_stand_in ? NULL : sh->gate.acl);
     if (!rpc_features_have_0_5(features))
-        return whole;
-    const uint64_t of_config = digest_with_settings(sh, acl ? acl_digest_of_file(acl) : 0, features);
-    return (whole & ~digest_config_bits) | (of_config & digest_config_bits);
+        return digest_with_settings(sh, d.of_bytes, features);
+    return (digest_with_settings(sh, d.of_entries, features) & ~digest_config_bits) |
+           (digest_with_settings(sh, d.of_file, features) & digest_config_bits);
 }
 
 static void digest_tell(struct shard *sh, uint32_t peer)
@@ -47,16 +47,24 @@ static bool heard_config_is(const struct peer_acl *a, uint64_t digest)
     return (a->heard & bits) == (digest & bits);
 }
 
-static bool config_differs(const struct shard *sh, const struct peer_acl *a)
+/* After a restart, only the roster's flag counts until the peer's digest comes. */
+static bool config_differs(const struct shard *sh, uint32_t peer)
 {
-    return a->had_other_config && !heard_config_is(a, own_digest(sh, a->features));
+    const struct peer_acl *a = &sh->partitions->acl_digests[peer];
+    return peers_has_other_acl(&sh->node->peers, peer) &&
+           !(a->heard && heard_config_is(a, own_digest(sh, a->features)));
+}
+
+static void config_differs_set(struct shard *sh, uint32_t peer, bool differs)
+{
+    if (sh->number == 0)
+        peers_bit_set(&sh->node->peers.other_acl, peer, differs);
 }
 
 void acl_digests_tick(struct shard *sh)
 {
-    for (uint32_t peer = 0; peer < PEERS_MAX; peer++) {
-        struct peer_acl *a = &sh->partitions->acl_digests[peer];
-        a->had_other_config = config_differs(sh, a);
+    for (uint32_t peer = 0; sh->number == 0 && peer < PEERS_MAX; peer++) {
+        config_differs_set(sh, peer, config_differs(sh, peer));
         digest_tell(sh, peer);
     }
 }
@@ -70,7 +78,7 @@ void acl_digests_on_message(struct shard *sh, const struct shard_message *m)
         a->told = 0;
     a->heard = m->acl_digest.digest;
     a->features = sh->partitions->links[m->peer].features;
-    a->had_other_config = !heard_config_is(a, own_digest(sh, a->features));
+    config_differs_set(sh, m->peer, !heard_config_is(a, own_digest(sh, a->features)));
     digest_tell(sh, m->peer);
 }
 
@@ -78,8 +86,10 @@ void acl_digests_on_break(struct shard *sh, uint32_t peer, bool is_other_member)
 {
     struct peer_acl *a = &sh->partitions->acl_digests[peer];
     a->told = 0;
-    if (is_other_member)
-        *a = (struct peer_acl){0};
+    if (!is_other_member)
+        return;
+    *a = (struct peer_acl){0};
+    config_differs_set(sh, peer, false);
 }
 
 /* Returns LINKS if this node has no link for the member. */
@@ -100,8 +110,19 @@ bool acl_is_shared_with(const struct shard *sh, uint64_t member)
     return a->heard == own_digest(sh, a->features);
 }
 
+/* As link_of(), but it also finds a member that has had no link since this node's start. */
+static uint32_t peer_of(const struct shard *sh, uint64_t member)
+{
+    for (uint32_t peer = 0; peer < PEERS_MAX; peer++) {
+        const uint64_t linked = sh->partitions->links[peer].member;
+        if (member == (linked ? linked : partition_member(&node_roster(sh->node, peer)->id)))
+            return peer;
+    }
+    return LINKS;
+}
+
 bool acl_config_differs_on(const struct shard *sh, uint64_t member)
 {
-    const uint32_t peer = link_of(sh->partitions, member);
-    return peer < PEERS_MAX && config_differs(sh, &sh->partitions->acl_digests[peer]);
+    const uint32_t peer = peer_of(sh, member);
+    return peer < PEERS_MAX && config_differs(sh, peer);
 }

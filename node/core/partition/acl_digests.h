@@ -15,8 +15,9 @@ void acl_digests_on_message(struct shard *sh, const struct shard_message *m);
 void acl_digests_on_break(struct shard *sh, uint32_t peer, bool is_other_member);
 /* As far as this node has last heard. False: it has heard nothing. */
 bool acl_is_shared_with(const struct shard *sh, uint64_t member);
-/* Returns true if that node is known to have another ACL file, other user sources or other settings for them.
- * A change that it has missed while it was unreachable does not count, nor does the built-in database. */
+/* Returns true if that node was last seen with another ACL file, other user sources or other settings for
+ * them. A change that it has missed while it was unreachable does not count, nor does the built-in database.
+ * The roster keeps the answer over a restart. */
 bool acl_config_differs_on(const struct shard *sh, uint64_t member);
 
 #endif

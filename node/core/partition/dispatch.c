@@ -317,7 +317,7 @@ void partitions_on_link(struct shard *sh, void *link)
     if (now.is_forgotten)
         member_forget(sh, now.member);
     if (now.generation != before.generation || now.member != before.member)
-        acl_digests_on_break(sh, peer, now.member != before.member);
+        acl_digests_on_break(sh, peer, before.member && now.member != before.member);
     if (now.generation != before.generation)
         endpoints_break(sh, peer);
     clocks_on_link(sh, peer);

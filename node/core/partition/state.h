@@ -174,9 +174,8 @@ struct partitions {
     uint64_t linked_ms[LINKS]; /* of one that is not up: when it last was */
     uint64_t all_linked_ms;    /* since when all members have had a link; 0: not looked at yet */
     struct peer_acl {
-        uint64_t told, heard;  /* 0: none */
-        uint64_t features;     /* of the link by which `heard` came */
-        bool had_other_config; /* than this node, ever since `heard` came */
+        uint64_t told, heard; /* 0: none */
+        uint64_t features;    /* of the link by which `heard` came */
     } acl_digests[LINKS];
     struct {
         int64_t ahead_ms; /* of this node's clock */

@@ -44,6 +44,7 @@ struct peers {
     uint64_t maybe_before_0_4;      /* members that run 0.3.0 or older, or have not said what they run */
     uint64_t seen_before_0_4;       /* those of them that were last seen with such a release */
     uint64_t trusting_prefixes;     /* members that may run 0.4.0, see rpc_features_trust_prefixes() */
+    uint64_t other_acl;             /* see acl_config_differs_on(); written by shard 0 */
     uint64_t never_linked;          /* members that this node knows only from gossip */
     uint64_t uses_attrs;            /* not 0: a listener has client_attrs or publisher_properties */
     uint64_t shards_with_histories; /* that run a history or have a definition; written by the shards */
@@ -123,6 +124,10 @@ static inline uint32_t peers_store_format(const struct peers *p)
 static inline void peers_bit_set(uint64_t *mask, uint32_t peer, bool is_set)
 {
     __atomic_store_n(mask, (*mask & ~(1ull << peer)) | (uint64_t)is_set << peer, __ATOMIC_RELEASE);
+}
+static inline bool peers_has_other_acl(const struct peers *p, uint32_t peer)
+{
+    return peers_get(&p->other_acl) >> peer & 1;
 }
 static inline void peers_set_formats(struct peers *p, uint32_t peer, bool reads_2, bool reads_3)
 {

@@ -14,6 +14,7 @@ enum {
     FLAG_RUNS_0_4 = 4,
     FLAG_MAY_RUN_0_4 = 8,
     FLAG_OWNER_KINDS = 16,
+    FLAG_OTHER_ACL = 32,
     HEAD_N = 3 + 8 + NET_ADDR_N,
     KEY_MAX = 32
 };
@@ -34,7 +35,7 @@ static void record_put(struct shard *sh, const struct roster_entry *e)
     *p++ = (uint8_t)e->number;
     *p++ = (e->is_bare ? FLAG_BARE : 0) | (e->reads_format_2 ? FLAG_FORMAT_2 : 0) |
            (e->runs_0_4 ? FLAG_RUNS_0_4 : 0) | (e->is_seen_before_0_4 ? 0 : FLAG_MAY_RUN_0_4) |
-           (e->has_owner_kinds ? FLAG_OWNER_KINDS : 0);
+           (e->has_owner_kinds ? FLAG_OWNER_KINDS : 0) | (e->has_other_acl ? FLAG_OTHER_ACL : 0);
     p = bytes_put(net_addr_put(be64_put(p, e->epoch), &e->addr), bytes_str(e->name));
     struct bytes k = key_put(key, &e->id), v = bytes_of(value, (uint32_t)(p - value));
     persist_put(sh, STORE_META, k, v);
@@ -93,6 +94,7 @@ static bool entry_take(struct node *n, struct bytes key, struct bytes value)
     e.runs_0_4 = value.p[2] & FLAG_RUNS_0_4;
     e.is_seen_before_0_4 = !(value.p[2] & FLAG_MAY_RUN_0_4);
     e.has_owner_kinds = value.p[2] & FLAG_OWNER_KINDS;
+    e.has_other_acl = value.p[2] & FLAG_OTHER_ACL;
     e.epoch = be64_get(value.p + 3);
     memcpy(e.name, value.p + HEAD_N, value.n - HEAD_N);
     if (!node_id_is_zero(&n->roster[e.number].id))
@@ -101,6 +103,7 @@ static bool entry_take(struct node *n, struct bytes key, struct bytes value)
     n->peers.ids[e.number] = e.id;
     peers_set_formats(&n->peers, e.number, e.reads_format_2, e.runs_0_4);
     peers_bit_set(&n->peers.seen_before_0_4, e.number, e.is_seen_before_0_4);
+    peers_bit_set(&n->peers.other_acl, e.number, e.has_other_acl);
     peers_bit_set(&n->peers.never_linked, e.number, !e.epoch);
     peers_bit_set(&n->peers.trusting_prefixes, e.number, roster_entry_may_trust_prefixes(&e));
     return true;

@@ -59,6 +59,7 @@ struct roster_entry {
     bool reads_format_2;
     bool runs_0_4, is_seen_before_0_4; /* neither: it has not said what it runs */
     bool has_owner_kinds;              /* RPC_FEATURE_OWNER_KINDS */
+    bool has_other_acl;                /* see acl_config_differs_on() */
 };
 
 static inline bool roster_entry_may_trust_prefixes(const struct roster_entry *e)
