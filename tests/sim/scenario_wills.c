@@ -271,26 +271,44 @@ static void its_keeper_is_back(struct stage *s)
 }
 
 /* A lamp changes its node again and again, while it is connected, and says each time that it is on: who is at
- * a third node hears of the old connection's end first. */
-static void it_comes_before_what_follows(struct stage *s)
+ * a third node hears of the old connection's end first. A lamp without a will says that itself, with QoS 0.
+ */
+static void lamp_hop(struct stage *s, bool has_will)
 {
     enum { HOPS = 10 };
     struct actor *lamps[2] = {actor_new_local(s, "lamp"), actor_new_local(s, "lamp")},
                  *watcher = actor_new(s, "watcher");
-    watcher->is_local = world_chance(s->world, 50);
+    watcher->is_local = !has_will || world_chance(s->world, 50);
     actor_connect(watcher, 2, true);
     actor_subscribe(watcher, "lamp/state", 1);
     s->world->slow_ms[0][2] = watcher->is_local ? 70 : 30; /* within what a takeover waits for each */
+    if (!has_will || world_chance(s->world, 50))           /* only quick nodes can beat that link */
+        s->world->step_ms = s->world->commit_ms = 1;
     for (uint32_t i = 1; i <= HOPS; i++) {
         struct actor *lamp = lamps[i % 2];
-        lamp->will_topic = "lamp/state"; /* it says 0 */
+        if (has_will)
+            lamp->will_topic = "lamp/state"; /* it says 0 */
+        else
+            actor_publish(lamps[1 - i % 2], "lamp/state", 0, 0);
         actor_connect(lamp, i % 2, true);
         actor_publish(lamp, "lamp/state", i, 1);
         stage_run(s, 500);
-        if (watcher->got_n != 2 * i - 1 || watcher->got[watcher->got_n - 1] != i)
+        /* The takeover may end a connection whose last message is still on its way to the node. */
+        const uint64_t due = has_will ? 2 * i - 1 : world_counter(s->world, "messages.received");
+        if (!due || watcher->got_n != due || watcher->got[watcher->got_n - 1] != i)
             stage_fail(s, "hop %u: the last of %u messages says %u", i, watcher->got_n,
                        watcher->got_n ? watcher->got[watcher->got_n - 1] : 0);
     }
+}
+
+static void it_comes_before_what_follows(struct stage *s)
+{
+    lamp_hop(s, true);
+}
+
+static void a_last_message_comes_before_what_follows(struct stage *s)
+{
+    lamp_hop(s, false);
 }
 
 static const struct scenario scenarios[] = {
@@ -309,6 +327,7 @@ static const struct scenario scenarios[] = {
     {"its_keeper_knows_who_has_left", its_keeper_knows_who_has_left, 3},
     {"its_keeper_is_back", its_keeper_is_back, 3},
     {"it_comes_before_what_follows", it_comes_before_what_follows, 3},
+    {"a_last_message_comes_before_what_follows", a_last_message_comes_before_what_follows, 3},
 };
 
 int main(int argc, char **argv)

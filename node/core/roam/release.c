@@ -6,6 +6,7 @@
 #include "node/core/conn_i.h"
 #include "node/core/partition/stream/sender.h"
 #include "node/core/roam/claim_tell.h"
+#include "node/core/roam/forward.h"
 #include "node/core/roam/notice.h"
 #include "node/core/session/persist.h"
 #include "node/core/session/session.h"
@@ -18,6 +19,7 @@ enum { WILL_WAIT_MS = 250 /* less than a claim waits by default */ };
 
 static void answer(struct shard *sh, struct release *r)
 {
+    forward_flush(sh); /* the answer waits for what was forwarded before it, also in this turn */
     shard_mesh_call(sh, r->done, free, r);
 }
 
