@@ -253,7 +253,24 @@ static void only_one_side_gives_the_link_up(struct stage *s)
     actor_expect_all(sub, next, 5000);
 }
 
+/* The publisher's node loses its links, and dies before it knows of that. */
+static void a_delayed_message_outlives_its_node(struct stage *s)
+{
+    static const char topic[] = "$delayed/20/t";
+    struct actor *sub = subscriber_at(s, 2, 1), *pub = actor_new_local(s, "pub");
+    uint32_t next = 0;
+    actor_connect(pub, 0, true);
+    publish_all(pub, topic, &next, FEW, 1);
+    world_cut_link(s->world, 0, 1);
+    world_cut_link(s->world, 0, 2);
+    publish_on(pub, topic, &next, 2 * FEW, 1);
+    stage_run(s, 500);
+    world_down(s->world, 0);
+    actor_expect_acked(sub, pub, 1, false, 120000);
+}
+
 static const struct scenario scenarios[] = {
+    {"a_delayed_message_outlives_its_node", a_delayed_message_outlives_its_node, 3},
     {"only_one_side_gives_the_link_up", only_one_side_gives_the_link_up, 3},
     {"one_starts_while_another_stalls", one_starts_while_another_stalls, 3},
     {"all_start_one_by_one", all_start_one_by_one, 3},
