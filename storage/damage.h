@@ -3,7 +3,8 @@
 #define COVEY_STORAGE_DAMAGE_H
 
 /* An LMDB store notes each damaged record and page that it meets, whoever reads. So a reader only has to skip
- * what is damaged, and the store's owner decides in one place what follows from it. */
+ * what is damaged, and the store's owner decides in one place what follows from it. A record is noted only
+ * when a read returns it: until the flush, the tables still have those that the journal has replaced. */
 
 #include "storage/store.h"
 

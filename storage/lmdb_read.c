@@ -253,13 +253,6 @@ static int move(void *ctx)
     return MDB_SUCCESS;
 }
 
-/* Notes the record that has a wrong checksum, or the table if LMDB has not come as far as a record. */
-static void damage_note(const struct read *q, int rc)
-{
-    const struct bytes key = q->key_out ? *q->key_out : bytes_of(q->key.mv_data, q->key.mv_size);
-    store_damage_note(q->reader->base.store, q->table, rc ? bytes_of(NULL, 0) : key);
-}
-
 static enum err read_run(struct read *q, int (*fn)(void *ctx))
 {
     struct lmdb_reader *r = q->reader;
@@ -279,8 +272,9 @@ static enum err read_run(struct read *q, int (*fn)(void *ctx))
         r->renewed &= ~(1u << q->table);
     }
     const enum err e = rc ? lmdb_err(rc) : q->result;
-    if (e == ERR_CORRUPT)
-        damage_note(q, rc);
+    r->base.is_page_damaged = e == ERR_CORRUPT && (rc || (q->key_out && !q->key_out->n));
+    if (r->base.is_page_damaged)
+        store_damage_note(r->base.store, q->table, bytes_of(NULL, 0));
     return e;
 }
 

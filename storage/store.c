@@ -2,6 +2,7 @@
 #include "storage/store.h"
 
 #include "proto/base/check.h"
+#include "storage/damage.h"
 #include "storage/journal.h"
 #include "storage/pieces.h"
 #include "storage/store_ops.h"
@@ -181,6 +182,8 @@ enum err store_get(struct store_reader *r, enum store_table t, struct bytes key,
         return ERR_NOTFOUND;
     const enum err e = r->overlay.memtables[0] ? overlay_get(&r->overlay, t, key, value)
                                                : r->store->ops->get(r, t, key, value);
+    if (e == ERR_CORRUPT && !r->is_page_damaged)
+        store_damage_note(r->store, t, key);
     return value_join(r, e, t, key, value);
 }
 
@@ -190,6 +193,15 @@ enum err store_peek(struct store_reader *r, enum store_table t, struct bytes key
     const enum err e = store_get(r, t, key, value);
     r->is_peeking = false;
     return e;
+}
+
+static enum err step_end(struct store_reader *r, enum err e, struct bytes key, struct bytes *value)
+{
+    if (e != OK && key.n == 0)
+        r->position = STORE_POSITION_END;
+    if (e == ERR_CORRUPT && key.n)
+        store_damage_note(r->store, r->table, key);
+    return value_join(r, e, r->table, key, value);
 }
 
 enum err store_seek(struct store_reader *r, enum store_table t, struct bytes from, struct bytes *key,
@@ -207,9 +219,7 @@ enum err store_seek(struct store_reader *r, enum store_table t, struct bytes fro
     r->table = t;
     enum err e = r->overlay.memtables[0] ? overlay_seek(&r->overlay, t, from, key, value)
                                          : r->store->ops->seek(r, t, from, key, value);
-    if (e != OK && key->n == 0)
-        r->position = STORE_POSITION_END;
-    return value_join(r, e, t, *key, value);
+    return step_end(r, e, *key, value);
 }
 
 enum err store_next(struct store_reader *r, struct bytes *key, struct bytes *value)
@@ -220,9 +230,7 @@ enum err store_next(struct store_reader *r, struct bytes *key, struct bytes *val
         return ERR_NOTFOUND;
     enum err e =
         r->overlay.memtables[0] ? overlay_next(&r->overlay, key, value) : r->store->ops->next(r, key, value);
-    if (e != OK && key->n == 0)
-        r->position = STORE_POSITION_END;
-    return value_join(r, e, r->table, *key, value);
+    return step_end(r, e, *key, value);
 }
 
 bool store_read_has_failed(const struct store_reader *r)

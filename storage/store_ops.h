@@ -67,10 +67,11 @@ enum store_position { STORE_POSITION_NONE, STORE_POSITION_AT, STORE_POSITION_END
 struct store_reader {
     struct store *store;
     bool is_open, has_failed;
-    bool is_raw;         /* it sees the tables as they are stored: no memtables, and pieces one by one */
-    bool verifies_pages; /* the order of their keys too, as at the opening of the store */
-    bool is_peeking;     /* see store_peek() */
-    bool shows_damaged;  /* see store_damaged_get() */
+    bool is_raw;          /* it sees the tables as they are stored: no memtables, and pieces one by one */
+    bool verifies_pages;  /* the order of their keys too, as at the opening of the store */
+    bool is_peeking;      /* see store_peek() */
+    bool shows_damaged;   /* see store_damaged_get() */
+    bool is_page_damaged; /* the last read of a table did not come as far as a record */
     enum store_position position;
     enum store_table table; /* of the position */
     struct overlay overlay; /* in use if it has a first memtable */

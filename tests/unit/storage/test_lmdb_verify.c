@@ -348,6 +348,37 @@ static void test_deletion_of_damage_spares_whole_records_and_the_format(void **s
     store_close(s);
 }
 
+/* Until the flush, the table still has the damaged records that a commit to the journal has repaired. */
+static void test_damage_that_the_journal_hides_is_not_found_again(void **state)
+{
+    struct rig *g = *state;
+    const struct image *f = &g->image;
+    char name[32];
+    struct store_batch b;
+    const struct store_batch *list = &b;
+    for (unsigned i = 1; i <= 3; i++) {
+        const size_t at = node_at(f, queue_leaf(f, 0), i) + 20;
+        file_patch(f, at, &(uint8_t){f->p[at] ^ 1}, 1);
+    }
+    g->place.conf.sync = STORE_SYNC_ALWAYS;
+    struct store *s = place_open(&g->place);
+    assert_int_equal(scrub_pass(s).records, 3);
+    store_journal_set(s, 16 << 20, 2);
+    store_batch_init(&b);
+    store_batch_put(&b, STORE_QUEUE, key_of(name, 1), bytes_str("whole"));
+    store_batch_del(&b, STORE_QUEUE, key_of(name, 2));
+    for (unsigned i = 0; i < 10; i++)
+        store_batch_put(&b, STORE_SUBS, key_of(name, i), bytes_str("load"));
+    assert_int_equal(store_commit_by(s, &list, 1, STORE_UNDER_LOAD), OK);
+    assert_false(store_journal_is_empty(s));
+    assert_int_equal(scrub_pass(s).records, 1);
+    assert_int_equal(store_journal_open(s), OK); /* as after a crash */
+    assert_false(store_journal_is_empty(s));
+    assert_int_equal(scrub_pass(s).records, 1);
+    store_batch_fini(&b);
+    store_close(s);
+}
+
 static void batch_fill(struct store_batch *b, struct random *r, bool is_growing)
 {
     static const uint8_t value[20000];
@@ -403,6 +434,7 @@ int main(void)
         TEST(test_scrub_verifies_a_huge_table_and_goes_on_behind_damage),
         TEST(test_damaged_record_of_the_journal_is_flushed_away),
         TEST(test_deletion_of_damage_spares_whole_records_and_the_format),
+        TEST(test_damage_that_the_journal_hides_is_not_found_again),
         TEST(test_undamaged_store_has_no_damaged_page),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
