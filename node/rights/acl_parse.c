@@ -145,13 +145,15 @@ static bool lines_parse(struct parser *p, struct bytes text)
 
 static struct acl_digests digests_of(const struct acl *a)
 {
+    const uint64_t of_bytes = hash_bytes(a->text, a->text_n, a->no_match);
+    if (a->is_own) /* nodes do not compare the entries that a client brings */
+        return (struct acl_digests){.of_bytes = of_bytes};
     uint64_t of_file = hash_u64(a->made_n != 0, a->no_match);
     struct text_lines lines = {.rest = acl_text(a)};
     for (struct bytes line; text_entry_next(&lines, &line);)
         of_file = hash_bytes(line.p, line.n, of_file);
-    return (struct acl_digests){.of_bytes = hash_bytes(a->text, a->text_n, a->no_match),
-                                .of_entries = hash_bytes(a->text, a->made_n, of_file),
-                                .of_file = of_file};
+    return (struct acl_digests){
+        .of_bytes = of_bytes, .of_entries = hash_bytes(a->text, a->made_n, of_file), .of_file = of_file};
 }
 
 /* Takes a, which has no rules yet. */

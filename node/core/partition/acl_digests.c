@@ -110,19 +110,12 @@ bool acl_is_shared_with(const struct shard *sh, uint64_t member)
     return a->heard == own_digest(sh, a->features);
 }
 
-/* As link_of(), but it also finds a member that has had no link since this node's start. */
-static uint32_t peer_of(const struct shard *sh, uint64_t member)
-{
-    for (uint32_t peer = 0; peer < PEERS_MAX; peer++) {
-        const uint64_t linked = sh->partitions->links[peer].member;
-        if (member == (linked ? linked : partition_member(&node_roster(sh->node, peer)->id)))
-            return peer;
-    }
-    return LINKS;
-}
-
+/* Only the roster knows a member that has had no link since this node's start. */
 bool acl_config_differs_on(const struct shard *sh, uint64_t member)
 {
-    const uint32_t peer = peer_of(sh, member);
+    uint32_t peer = link_of(sh->partitions, member);
+    for (uint32_t i = 0; peer == LINKS && i < PEERS_MAX; i++)
+        if (!sh->partitions->links[i].member && partition_member(&node_roster(sh->node, i)->id) == member)
+            peer = i;
     return peer < PEERS_MAX && config_differs(sh, peer);
 }
