@@ -20,6 +20,7 @@ struct parser {
     uint32_t database_at;  /* the number of rules before that line */
     struct bytes source;   /* of the next rules; n 0: the client's token */
     uint32_t source_first; /* the number of its first rule */
+    uint64_t of_words;     /* a hash of the file's lines so far */
     char *free;            /* in acl->unquoted: never more than the text has */
 };
 

@@ -61,10 +61,21 @@ static void trimmed_copy_add(struct parser *p, struct bytes *words, uint32_t n)
     }
 }
 
+/* Nodes compare their files by the words of each line, so blanks and quotes make no difference. */
+static void words_note(struct parser *p, const struct bytes *words, uint32_t n)
+{
+    if (p->is_made || p->acl->is_own)
+        return;
+    p->of_words = hash_u64(n, p->of_words);
+    for (uint32_t i = 0; i < n; i++)
+        p->of_words = hash_bytes(words[i].p, words[i].n, p->of_words);
+}
+
 static bool database_line_parse(struct parser *p, struct bytes line)
 {
     if (p->has_database_line)
         return acl_fail(p, line, "an ACL has this line only once");
+    words_note(p, &line, 1);
     p->has_database_line = true;
     p->database_at = p->acl->n;
     return true;
@@ -121,6 +132,7 @@ static bool line_parse(struct parser *p, struct bytes line)
         pattern_free(r->pattern);
         return false;
     }
+    words_note(p, words, n);
     why_set(p, r);
     r->has_padding = has_padding(r->name) || has_padding(r->filter) || has_padding(r->listener);
     a->n++;
@@ -143,17 +155,12 @@ static bool lines_parse(struct parser *p, struct bytes text)
     return true;
 }
 
-static struct acl_digests digests_of(const struct acl *a)
+static struct acl_digests digests_of(const struct acl *a, uint64_t of_words)
 {
-    const uint64_t of_bytes = hash_bytes(a->text, a->text_n, a->no_match);
-    if (a->is_own) /* nodes do not compare the entries that a client brings */
-        return (struct acl_digests){.of_bytes = of_bytes};
-    uint64_t of_file = hash_u64(a->made_n != 0, a->no_match);
-    struct text_lines lines = {.rest = acl_text(a)};
-    for (struct bytes line; text_entry_next(&lines, &line);)
-        of_file = hash_bytes(line.p, line.n, of_file);
-    return (struct acl_digests){
-        .of_bytes = of_bytes, .of_entries = hash_bytes(a->text, a->made_n, of_file), .of_file = of_file};
+    const uint64_t of_file = hash_u64(2u * a->no_match + (a->made_n != 0), of_words);
+    return (struct acl_digests){.of_bytes = hash_bytes(a->text, a->text_n, a->no_match),
+                                .of_entries = hash_bytes(a->text, a->made_n, of_file),
+                                .of_file = of_file};
 }
 
 /* Takes a, which has no rules yet. */
@@ -165,7 +172,6 @@ static struct acl *parse(struct acl *a, struct bytes made, struct bytes text, st
     bytes_put(bytes_put((uint8_t *)a->text, made), text);
     a->made_n = made.n;
     a->text_n = n;
-    a->digests = digests_of(a);
     a->unquoted = mem_alloc(n + 1u);
     struct parser p = {.acl = a, .fault = fault, .reuse = reuse, .is_made = true, .free = a->unquoted};
     bool is_good = lines_parse(&p, bytes_of(a->text, made.n));
@@ -174,6 +180,7 @@ static struct acl *parse(struct acl *a, struct bytes made, struct bytes text, st
         acl_unref(a);
         return NULL;
     }
+    a->digests = digests_of(a, p.of_words);
     acl_made_move(a, p.database_at);
     acl_order_make(a, reuse);
     return a;

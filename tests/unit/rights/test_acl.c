@@ -453,6 +453,21 @@ static void rules_for_one_listener(void **state)
     acl_unref(a);
 }
 
+static void files_are_equal_by_their_words(void **state)
+{
+    (void)state;
+    static const char *const texts[] = {"deny user a all b\n", " # c\n\tdeny  user \"a\" all b \r\n",
+                                        "deny user \"a \" all b\n", "deny user b all a\n",
+                                        "deny user a all b\nbuilt_in_database\n"};
+    uint64_t digests[array_len(texts)];
+    for (size_t i = 0; i < array_len(texts); i++) {
+        struct acl *a = acl_of(texts[i], ACL_ALLOW);
+        digests[i] = acl_digests(a).of_file;
+        assert_int_equal(digests[i] == digests[0], i < 2);
+        acl_unref(a);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -472,6 +487,7 @@ int main(void)
         cmocka_unit_test(eq_lets_see_what_it_lets_subscribe),
         cmocka_unit_test(names_that_are_like_an_expression),
         cmocka_unit_test(rules_for_one_listener),
+        cmocka_unit_test(files_are_equal_by_their_words),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

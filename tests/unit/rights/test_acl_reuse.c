@@ -75,8 +75,9 @@ static void acls_compare(const struct acl *x, const struct acl *y)
     assert_int_equal(x->certs_end, y->certs_end);
     assert_memory_equal(x->order, y->order, x->certs_end * sizeof *x->order);
     assert_memory_equal(x->starts, y->starts, sizeof x->starts);
-    assert_true(x->digests.of_bytes == y->digests.of_bytes && x->has_conditions == y->has_conditions &&
-                x->names_past == y->names_past && x->has_qualified_names == y->has_qualified_names);
+    assert_memory_equal(&x->digests, &y->digests, sizeof x->digests);
+    assert_true(x->has_conditions == y->has_conditions && x->names_past == y->names_past &&
+                x->has_qualified_names == y->has_qualified_names);
     for (uint32_t i = 0; i < x->n; i++)
         rules_compare(x->rules[i], y->rules[i]);
 }
