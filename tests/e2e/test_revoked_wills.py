@@ -11,8 +11,10 @@ from test_bans import metric
 from test_partitions_verdicts import IDS, VerdictCase, acl_file, distinct
 
 OPEN, CLOSED = "allow all all\n", "deny all publish will/revoked\nallow all all\n"
+RETYPED = '\ufeff# a copy\n\n  # of the others\r\n deny   all\tpublish "will/revoked" \r\nallow all all\r\n'
 NAMES = IDS[:8]
 COMPARED_SECONDS = 1        # nodes compare their ACLs ten times a second, and nothing shows the result
+MISSED_SECONDS = 5          # a node that is lost within this time of a change has only missed it
 
 
 class WillsCase(VerdictCase):
@@ -66,9 +68,20 @@ class LostNode(WillsCase):
         acl.write_text(CLOSED, encoding="utf-8")
         for i in (0, 1):
             nodes[i].ask("acl", "reload")
-        time.sleep(COMPARED_SECONDS)
+        time.sleep(MISSED_SECONDS + COMPARED_SECONDS)
         nodes[2].kill()
         self.assertEqual(len(distinct(watcher, 2 * len(NAMES))), 2 * len(NAMES))
+
+    def test_a_node_that_is_lost_just_before_its_own_reload_has_only_missed_the_change(self) -> None:
+        acl = acl_file(OPEN)
+        nodes = self.spread({"authorization.file": str(acl)})
+        watcher = self.wills_set(nodes)
+        acl.write_text(CLOSED, encoding="utf-8")
+        for i in (0, 1):
+            nodes[i].ask("acl", "reload")
+        time.sleep(COMPARED_SECONDS / 2)
+        nodes[2].kill()
+        self.only_kept_wills_arrive(nodes, watcher)
 
 
 class OwnFiles(WillsCase):
@@ -95,7 +108,7 @@ class OwnFiles(WillsCase):
     def test_a_file_as_another_editor_saves_it_is_the_same_file(self) -> None:
         nodes, files = self.with_own_files(OPEN, OPEN, OPEN)
         watcher = self.wills_set(nodes)
-        for node, file, text in zip(nodes, files, (CLOSED, CLOSED, "\ufeff# a copy\n\n" + CLOSED.replace("\n", " \r\n"))):
+        for node, file, text in zip(nodes, files, (CLOSED, CLOSED, RETYPED)):
             file.write_text(text, encoding="utf-8")
             node.ask("acl", "reload")
         time.sleep(COMPARED_SECONDS)

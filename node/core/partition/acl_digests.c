@@ -6,6 +6,9 @@
 #include "node/core/shard_i.h"
 #include "proto/rpc/version.h"
 
+/* A change of all nodes, as by `reload --all-nodes`, reaches each of them within this time. */
+enum { ANSWER_DELAY_MS = 5000 };
+
 /* These bits of a digest stand for a node's configuration. They leave out the entries of the built-in
  * database, which all nodes get in time. The digest of 0.4.0 has no such part. */
 static const uint64_t digest_config_bits = UINT32_MAX;
@@ -34,10 +37,12 @@ static void digest_tell(struct shard *sh, uint32_t peer)
     struct partitions *all = sh->partitions;
     if (sh->number != 0 || !link_has_verdicts(all, peer))
         return;
+    struct peer_acl *a = &all->acl_digests[peer];
     const uint64_t digest = own_digest(sh, all->links[peer].features);
-    if (all->acl_digests[peer].told == digest)
+    if (a->told == digest && !(a->answer_ms && sh->now_ms >= a->answer_ms))
         return;
-    all->acl_digests[peer].told = digest;
+    a->told = digest;
+    a->answer_ms = 0;
     SEND_TO_NODE(sh, peer, acl_digest, .digest = digest);
 }
 
@@ -69,16 +74,19 @@ void acl_digests_tick(struct shard *sh)
     }
 }
 
-/* A node answers a new configuration with its own digest. So the sender learns whether this node runs on with
- * another one. A node that is down does not answer, and has only missed the change. */
+/* A node that keeps its configuration answers a new one with its own digest, after a delay. So the sender
+ * learns that this node runs on with another one. A node that is lost before then has only missed the change.
+ */
 void acl_digests_on_message(struct shard *sh, const struct shard_message *m)
 {
     struct peer_acl *a = &sh->partitions->acl_digests[m->peer];
-    if (!heard_config_is(a, m->acl_digest.digest))
-        a->told = 0;
+    const bool is_new = !heard_config_is(a, m->acl_digest.digest);
     a->heard = m->acl_digest.digest;
     a->features = sh->partitions->links[m->peer].features;
-    config_differs_set(sh, m->peer, !heard_config_is(a, own_digest(sh, a->features)));
+    const bool differs = !heard_config_is(a, own_digest(sh, a->features));
+    if (is_new)
+        a->answer_ms = differs ? sh->now_ms + ANSWER_DELAY_MS : 0;
+    config_differs_set(sh, m->peer, differs);
     digest_tell(sh, m->peer);
 }
 

@@ -176,6 +176,7 @@ struct partitions {
     struct peer_acl {
         uint64_t told, heard; /* 0: none */
         uint64_t features;    /* of the link by which `heard` came */
+        uint64_t answer_ms;   /* when the peer is told an unchanged digest again; 0: no answer is owed */
     } acl_digests[LINKS];
     struct {
         int64_t ahead_ms; /* of this node's clock */
