@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Clients that send more than the Receive Maximum, and clients that do not read."""
+import contextlib
 import itertools
 import os
 import socket
 import subprocess
 import threading
+from collections.abc import Callable, Iterator
 
 from harness import HERE, Node, Raw, series_size, wire
 from partitions import STORED, PartitionCase
@@ -60,6 +62,23 @@ class TestReceiveMaximum(PartitionCase):
         self.assertTrue(self.is_enforced(self.node(env={"COVEY_MQTT__RECEIVE_MAXIMUM": str(RECEIVE_MAX)})))
 
 
+@contextlib.contextmanager
+def repeated(seconds: float, step: Callable[[], object]) -> Iterator[None]:
+    """Runs the step in another thread, at this interval, until the block ends."""
+    is_over = threading.Event()
+
+    def run() -> None:
+        while not is_over.wait(seconds):
+            step()
+    thread = threading.Thread(target=run)
+    thread.start()
+    try:
+        yield
+    finally:
+        is_over.set()
+        thread.join()
+
+
 class TestKeepAlive(PartitionCase):
     def device(self, node: Node, name: str) -> Raw:
         sock = socket.socket()
@@ -77,25 +96,19 @@ class TestKeepAlive(PartitionCase):
         node = self.replicated({"mqtt.max_packet_size": "20MB"})[0]
         watcher = self.connected(node)
         watcher.subscribe("wills", qos=1)
-        image = wire.publish("image", b"x" * 12_000_000)        # far more than the sockets hold
-        watcher.send(image[:-1])        # its upload must not use up the keep alive of the devices
-        reads, pings, uploads = devices = [self.device(node, name) for name in ("reads", "pings", "uploads")]
-        watcher.send(image[-1:])
-        for client in devices:
-            client.sock.recv(1, socket.MSG_PEEK)
-        watcher.publish("image", b"x" * 300_000, qos=1)     # uses up the credit of the tunnels
+        devices: list[Raw] = []
+        # The devices stay alive however long the image takes. A message of QoS 0 needs no answer.
+        with repeated(0.5, lambda: [client.send(wire.publish("alive", b"")) for client in devices]):
+            for name in ("reads", "pings", "uploads"):
+                devices.append(self.device(node, name))
+            watcher.publish("image", b"x" * 12_000_000)     # far more than the sockets hold
+            for client in devices:
+                client.sock.recv(1, socket.MSG_PEEK)
+            watcher.publish("image", b"x" * 300_000, qos=1)     # uses up the credit of the tunnels
+        reads, pings, uploads = devices
         pings.send(wire.pingreq())
-        for client in (reads, uploads):
+        for client in (uploads, reads):
             client.send(wire.publish("log", b"x" * 300_000, 1, 1))
-        is_over = threading.Event()
-
-        def read_slowly() -> None:
-            with reads.sock.makefile("rb") as stream:
-                while not is_over.wait(0.1) and stream.read(65536):
-                    pass
-        reader = threading.Thread(target=read_slowly)
-        reader.start()
-        self.addCleanup(reader.join)
-        self.addCleanup(is_over.set)
-        self.assertEqual({watcher.recv_publish(timeout=20).payload for _ in range(2)}, {b"pings", b"uploads"})
-        watcher.expect_nothing(1000)
+        with reads.sock.makefile("rb") as stream, repeated(0.1, lambda: stream.read(65536)):
+            self.assertEqual({watcher.recv_publish(timeout=20).payload for _ in range(2)}, {b"pings", b"uploads"})
+            watcher.expect_nothing(1000)
