@@ -89,6 +89,7 @@ class TestKeepAlive(PartitionCase):
         client = Raw(sock=sock)
         client.connect(name, STORED, keep_alive=6, will=wire.Will("wills", name.encode(), 1))
         client.subscribe("image")
+        client.subscribe(f"image/{name}")
         return client
 
     def test_a_client_that_holds_up_its_answers_is_lost_unless_it_reads(self) -> None:
@@ -97,13 +98,13 @@ class TestKeepAlive(PartitionCase):
         watcher = self.connected(node)
         watcher.subscribe("wills", qos=1)
         devices: list[Raw] = []
-        # The devices stay alive however long the image takes. A message of QoS 0 needs no answer.
+        # The devices stay alive however long the images take. A message of QoS 0 needs no answer.
         with repeated(0.5, lambda: [client.send(wire.publish("alive", b"")) for client in devices]):
-            for name in ("reads", "pings", "uploads"):
+            # Far more than the sockets hold: about 0.5 MB, and 3 MB once the client reads.
+            for name, size in (("reads", 12_000_000), ("pings", 2_000_000), ("uploads", 2_000_000)):
                 devices.append(self.device(node, name))
-            watcher.publish("image", b"x" * 12_000_000)     # far more than the sockets hold
-            for client in devices:
-                client.sock.recv(1, socket.MSG_PEEK)
+                watcher.publish(f"image/{name}", b"x" * size)
+                devices[-1].sock.recv(1, socket.MSG_PEEK)
             watcher.publish("image", b"x" * 300_000, qos=1)     # uses up the credit of the tunnels
         reads, pings, uploads = devices
         pings.send(wire.pingreq())
