@@ -186,6 +186,7 @@ covey_library(NAME node_core SOURCES
   retain/replay_find.c
   retain/replay_item.c
   retain/replay_live.c
+  retain/replay_mail.c
   retain/replay_send.c
   retain/replay_store.c
   retain/retained.c

@@ -48,6 +48,25 @@ static void held_release(struct conn *c)
         pending_release(c->shard, c->replay->held[--c->replay->held_n], RC_SUCCESS);
 }
 
+struct replay_barrier *replay_barrier_new(struct replay *r)
+{
+    return mem_dup(&(struct replay_barrier){r}, sizeof(struct replay_barrier));
+}
+
+struct replay *replay_barrier_end(struct replay_barrier *b)
+{
+    struct replay *r = b->replay;
+    free(b);
+    return r;
+}
+
+static void barrier_abandon(struct replay_barrier **b)
+{
+    if (*b)
+        (*b)->replay = NULL;
+    *b = NULL;
+}
+
 void replay_detach(struct conn *c)
 {
     held_release(c);
@@ -60,9 +79,8 @@ void replay_detach(struct conn *c)
     list_del(&r->wait_link);
     list_del(&r->connected_link);
     c->shard->replays.connected_n--;
-    if (r->barrier)
-        r->barrier->replay = NULL;
-    r->barrier = NULL;
+    barrier_abandon(&r->barrier);
+    barrier_abandon(&r->mail.call);
     replay_live_end(r);
     r->conn = NULL;
     r->is_running = false;
@@ -80,6 +98,7 @@ static void wait_anew(struct replay *r)
     __atomic_thread_fence(__ATOMIC_SEQ_CST); /* the route is there before the counts are read */
     retained_fence_set(r->conn->shard->node, &r->fence);
     r->fenced_n = r->aside_n;
+    r->mail.seen_ms = r->conn->shard->wall_ms;
 }
 
 static uint64_t sum_of_others(const struct shard *sh, const uint64_t counts[NODE_SHARDS_MAX])
@@ -197,11 +216,9 @@ void replay_hold(struct conn *c, struct pending *p)
 /* Every peer knows the route: what it published without it has come here before its answer. */
 static void on_barrier(struct shard *sh, void *arg, enum reason code)
 {
-    struct replay_barrier *b = arg;
-    struct replay *r = b->replay;
+    struct replay *r = replay_barrier_end(arg);
     (void)code;
     (void)sh;
-    free(b);
     if (!r)
         return;
     r->barrier = NULL;
@@ -212,10 +229,8 @@ static void on_barrier(struct shard *sh, void *arg, enum reason code)
 struct pending *replay_barrier(struct conn *c)
 {
     struct replay *r = c->replay;
-    if (r->barrier)
-        r->barrier->replay = NULL; /* the later one is enough */
-    r->barrier = mem_zalloc(sizeof *r->barrier);
-    r->barrier->replay = r;
+    barrier_abandon(&r->barrier); /* the later one is enough */
+    r->barrier = replay_barrier_new(r);
     return pending_new_call(on_barrier, free, r->barrier);
 }
 

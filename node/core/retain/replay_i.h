@@ -39,9 +39,16 @@ struct replay_aside {
 /* Where the retained message of a topic goes among live ones that were held aside. */
 enum replay_where { REPLAY_ELSEWHERE, REPLAY_BEFORE, REPLAY_BEHIND };
 
-/* A wait for the peers; it may end after the replay. */
+/* A wait for the peers or for the mailbox; it may end after the replay. */
 struct replay_barrier {
     struct replay *replay; /* NULL: it is gone */
+};
+
+/* The last wait of a running replay for the mailbox, see replay_mail.c. */
+struct replay_mail {
+    struct replay_barrier *call; /* NULL: the wait has ended */
+    uint64_t record_hash;        /* of the retained message that caused it */
+    uint64_t seen_ms;            /* its start (wall clock): earlier mail has come when it ends */
 };
 
 struct replay {
@@ -59,6 +66,7 @@ struct replay {
     bool may_fence_again;
     uint64_t changes_in_mail; /* not 0: older live messages may still be in the shard's mailbox */
     struct replay_barrier *barrier;
+    struct replay_mail mail;
     struct retained_fence fence; /* changes that have to be stored first */
     uint32_t held_n;
     struct pending **held; /* SUBACKs that leave when the replay may start, so that it follows them closely */
@@ -87,6 +95,20 @@ static inline uint64_t replay_topic_hash(const struct shard *sh, struct bytes to
     return routes_hash(sh->node->routes, topic) | 1; /* a uidset cannot hold 0 */
 }
 
+/* ---- replay.c ---- */
+
+struct replay_barrier *replay_barrier_new(struct replay *r);
+/* Frees the barrier. Returns its replay, or NULL if that has lost its connection. */
+struct replay *replay_barrier_end(struct replay_barrier *b);
+
+/* ---- replay_mail.c ---- */
+
+/* Returns true, and has replay_run() called later, if older live messages of the stored message's topic may
+ * be in the mailbox. */
+bool replay_mail_await(struct replay *r, struct bytes topic, struct bytes record);
+/* Returns true if the stored message may be newer than the live one of its topic. */
+bool replay_mail_is_behind(const struct replay *r, const struct publication *live, struct bytes record);
+
 /* ---- replay_send.c ---- */
 
 /* Makes *p a view of a stored message. False: it has expired, or is damaged. Below $presence/, only records
@@ -99,8 +121,9 @@ bool replay_session_takes(const struct session *s, const struct publication *p, 
 bool replay_queue_takes(struct session *s, uint32_t n, uint64_t bytes);
 /* What a live message does to a retained one of its topic that cannot be sent before it. */
 enum replay_live { LIVE_LEAVES, LIVE_REPLACES };
-/* Sends the retained message of a topic before its turn. */
-void replay_send_topic(struct replay *r, struct bytes topic, enum replay_live live);
+/* Sends the retained message of a topic before its turn. next: the live message that follows it, or NULL. */
+void replay_send_topic(struct replay *r, struct bytes topic, const struct publication *next,
+                       enum replay_live live);
 enum retained_scan_end replay_send_piece(struct replay *r);
 /* Gives the connected session the rest of its retained messages. False: that is too much. */
 bool replay_flush(struct replay *r);

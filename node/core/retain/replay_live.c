@@ -19,7 +19,7 @@ enum { ASIDE_BYTES_MAX = 4 << 20 };
 static void retained_first(struct replay *r, const struct publication *p, unsigned qos)
 {
     const bool replaces = p->m.retain && replay_session_takes(r->items.session, p, qos);
-    replay_send_topic(r, p->m.topic, replaces ? LIVE_REPLACES : LIVE_LEAVES);
+    replay_send_topic(r, p->m.topic, p, replaces ? LIVE_REPLACES : LIVE_LEAVES);
 }
 
 /* A message that is stored together with something else cannot wait. */
@@ -198,7 +198,7 @@ static void places_find(struct shard *sh, struct replay_aside *all, uint32_t n, 
 static void retained_insert(struct replay *r, struct bytes topic)
 {
     r->is_inserting = true;
-    replay_send_topic(r, topic, LIVE_REPLACES);
+    replay_send_topic(r, topic, NULL, LIVE_REPLACES);
     r->is_inserting = false;
 }
 

@@ -79,6 +79,7 @@ bool replay_session_takes(const struct session *s, const struct publication *p, 
 struct early_send {
     struct replay *replay;
     struct subscription *sub;
+    const struct publication *next;
     enum replay_live live;
     bool is_sent;
 };
@@ -91,6 +92,13 @@ static void early_send(void *ctx, struct bytes key, struct bytes record)
     (void)key;
     if (!replay_read(e->sub, record, &p))
         return;
+    /* A newer stored message will come as a live one. Until then, the next live one counts as retained. */
+    if (e->next && e->live == LIVE_REPLACES && !bytes_eq(p.m.payload, e->next->m.payload) &&
+        replay_mail_is_behind(e->replay, e->next, record)) {
+        if (!e->next->m.payload.n) /* it was a deletion */
+            return;
+        p.m = e->next->m;
+    }
     const unsigned qos = replay_qos(e->sub, &p);
     if (e->replay->is_inserting)
         p.look |= DELIVER_BEHIND;
@@ -101,12 +109,13 @@ static void early_send(void *ctx, struct bytes key, struct bytes record)
     e->is_sent = true;
 }
 
-void replay_send_topic(struct replay *r, struct bytes topic, enum replay_live live)
+void replay_send_topic(struct replay *r, struct bytes topic, const struct publication *next,
+                       enum replay_live live)
 {
     const uint32_t n = replay_items_find(&r->items, topic);
     for (uint32_t i = 0; i < n; i++) {
         struct replay_item *it = r->items.found[i];
-        struct early_send e = {.replay = r, .sub = it->sub, .live = live};
+        struct early_send e = {.replay = r, .sub = it->sub, .next = next, .live = live};
         if (!replay_item_awaits(it, topic))
             continue;
         if (list_is_empty(&it->fresh_link))
@@ -145,7 +154,8 @@ static bool paced_send(void *ctx, struct subscription *sub, struct bytes record)
     struct publication p;
     if (!replay_read(sub, record, &p))
         return true;
-    if (x->has_backlog || !has_room(sub, &p) || !queue_may_load_retained(sub->session, record.n))
+    if (x->has_backlog || !has_room(sub, &p) || replay_mail_await(x->replay, p.m.topic, record) ||
+        !queue_may_load_retained(sub->session, record.n))
         return false;
     retained_send(x->replay, sub, &p);
     x->has_sent = true;

@@ -52,6 +52,19 @@ void retained_note_change(struct shard *sh, struct bytes key)
                      __ATOMIC_RELEASE);
 }
 
+bool retained_may_have_changed(const struct shard *sh, struct bytes topic, const struct retained_fence *since)
+{
+    const struct node *n = sh->node;
+    uint8_t buf[RETAINED_KEY_MAX];
+    const uint32_t slot = slot_of(n, retained_key(buf, topic));
+    for (uint32_t i = 0; i < n->conf.shards; i++) {
+        if (i != sh->number &&
+            __atomic_load_n(&n->shards[i]->retained_changed[slot], __ATOMIC_ACQUIRE) > since->given[i])
+            return true;
+    }
+    return false;
+}
+
 enum { DIGEST_PAIRS = 16384, DIGEST_PAYLOAD_MAX = 1024 };
 
 /* Hashes of the last message that this shard has had for a topic. */

@@ -7,6 +7,7 @@
 
 #include "proto/mqtt/packet.h"
 
+struct retained_fence;
 struct shard;
 
 /* Call when the operations for message m are in the shard's batch, which had `ops_before` until then, and
@@ -15,5 +16,8 @@ struct shard;
 bool retained_defer(struct shard *sh, struct bytes key, const struct message_in *m, uint32_t ops_before);
 /* Call before retained_given_add() for each change that is not deferred. */
 void retained_note_change(struct shard *sh, struct bytes key);
+/* Returns false if no other shard has changed the topic's message since the fence was set. */
+bool retained_may_have_changed(const struct shard *sh, struct bytes topic,
+                               const struct retained_fence *since);
 
 #endif

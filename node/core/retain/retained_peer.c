@@ -70,8 +70,9 @@ bool retained_apply(struct shard *sh, struct bytes key, uint64_t stamp, uint64_t
     struct message_in message;
     uint64_t origin;
     put(sh, &m, record);
-    if (record.n && msg_record_view(record, sh->wall_ms, &message, &origin))
-        retained_defer(sh, key, &message, ops_before);
+    if (!record.n || !msg_record_view(record, sh->wall_ms, &message, &origin) ||
+        !retained_defer(sh, key, &message, ops_before))
+        retained_note_change(sh, key);
     retained_given_add(sh);
     return true;
 }

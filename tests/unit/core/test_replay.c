@@ -125,6 +125,55 @@ static void the_newest_comes_behind_mail_of_another_shard(void **state)
     check_order_with_old_mail(&keeper5);
 }
 
+/* The subscriber's shard is late: the store has v2 while v1 and v2 are in its mailbox. Its replay waits for
+ * the commit of the subscription, and reads the store before the mail or after the first of it. */
+static void check_order_with_late_mail(const char *filter, uint8_t qos, bool has_first_mail)
+{
+    struct broker *b = broker_with_two_shards();
+    struct shard *from = b->sh;
+    struct store_batch batch;
+    struct client s, p;
+    open_sender(b, &p, &sender5);
+    client_publish(&p, RETAIN, 0, "t", "v0");
+    broker_commit(b);
+    at_shard(b, 1);
+    open_sender(b, &s, &keeper5);
+    broker_commit(b);
+    client_subscribe(&s, 1, filter, qos);
+    carry(b);
+    commit_begin(b, &batch);
+    client_publish(&p, RETAIN, 0, "t", "v1");
+    struct mailbag *first = shard_outbox_take(from, 1);
+    client_publish(&p, RETAIN, 0, "t", "v2");
+    at_shard(b, 0);
+    broker_commit(b);
+    at_shard(b, 1);
+    if (has_first_mail)
+        shard_on_mail(b->sh, first);
+    commit_end(b, &batch);
+    if (!has_first_mail)
+        shard_on_mail(b->sh, first);
+    carry(b);
+    broker_commit(b);
+    expect_message(&s, true, "v1");
+    expect_message(&s, false, "v1");
+    expect_message(&s, false, "v2");
+    expect_nothing(&s);
+    client_lose(&s);
+    client_lose(&p);
+    broker_free(b);
+}
+
+static void the_store_does_not_overtake_the_mailbox(void **state)
+{
+    (void)state;
+    for (uint8_t qos = 0; qos < 2; qos++) {
+        check_order_with_late_mail("t", qos, false);
+        check_order_with_late_mail("t", qos, true);
+        check_order_with_late_mail("+", qos, false);
+    }
+}
+
 static void subscribers_that_wait_for_mail_start_together(void **state)
 {
     enum { SUBSCRIBERS = 8 };
@@ -428,6 +477,7 @@ int main(void)
         cmocka_unit_test(few_steps_to_few_matches),
         cmocka_unit_test(one_look_among_many),
         cmocka_unit_test(the_newest_comes_behind_mail_of_another_shard),
+        cmocka_unit_test(the_store_does_not_overtake_the_mailbox),
         cmocka_unit_test(subscribers_that_wait_for_mail_start_together),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
