@@ -61,24 +61,25 @@ class LostNode(WillsCase):
             nodes[i].ask("acl", "reload")
         self.only_kept_wills_arrive(nodes, watcher)
 
-    def test_a_node_that_ran_on_with_its_own_file_keeps_its_wills(self) -> None:
+    def reload_all_but_the_last(self) -> tuple[Cluster, Raw]:
+        """Revokes a will at two nodes. A new entry of the database then makes all nodes compare their ACLs."""
         acl = acl_file(OPEN)
-        nodes = self.spread({"authorization.file": str(acl)})
+        nodes = self.spread({"authorization.file": str(acl), "authorization.built_in_database": True})
         watcher = self.wills_set(nodes)
         acl.write_text(CLOSED, encoding="utf-8")
         for i in (0, 1):
             nodes[i].ask("acl", "reload")
+        nodes[2].ask("acl", "add", "allow", "user", "other", "publish", "other")
+        return nodes, watcher
+
+    def test_a_node_that_ran_on_with_its_own_file_keeps_its_wills(self) -> None:
+        nodes, watcher = self.reload_all_but_the_last()
         time.sleep(MISSED_SECONDS + COMPARED_SECONDS)
         nodes[2].kill()
         self.assertEqual(len(distinct(watcher, 2 * len(NAMES))), 2 * len(NAMES))
 
     def test_a_node_that_is_lost_just_before_its_own_reload_has_only_missed_the_change(self) -> None:
-        acl = acl_file(OPEN)
-        nodes = self.spread({"authorization.file": str(acl)})
-        watcher = self.wills_set(nodes)
-        acl.write_text(CLOSED, encoding="utf-8")
-        for i in (0, 1):
-            nodes[i].ask("acl", "reload")
+        nodes, watcher = self.reload_all_but_the_last()
         time.sleep(COMPARED_SECONDS / 2)
         nodes[2].kill()
         self.only_kept_wills_arrive(nodes, watcher)
@@ -114,6 +115,19 @@ class OwnFiles(WillsCase):
         time.sleep(COMPARED_SECONDS)
         nodes[2].kill()
         self.only_kept_wills_arrive(nodes, watcher)
+
+    def test_a_node_that_leaves_a_new_common_file_at_once_keeps_its_wills(self) -> None:
+        nodes, files = self.with_own_files(OPEN, OPEN, OPEN)
+        watcher = self.wills_set(nodes)
+        for i in (2, 0, 1):
+            files[i].write_text(CLOSED, encoding="utf-8")
+            nodes[i].ask("acl", "reload")
+        time.sleep(COMPARED_SECONDS)
+        files[2].write_text(OPEN, encoding="utf-8")
+        nodes[2].ask("acl", "reload")
+        time.sleep(MISSED_SECONDS + COMPARED_SECONDS)
+        nodes[2].kill()
+        self.assertEqual(len(distinct(watcher, 2 * len(NAMES))), 2 * len(NAMES))
 
     def test_a_will_that_only_its_node_allowed_outlasts_a_restart_of_the_others(self) -> None:
         nodes, _ = self.with_own_files(CLOSED, CLOSED, OPEN)

@@ -7,7 +7,8 @@
 #include "proto/rpc/version.h"
 
 /* A change of all nodes, as by `reload --all-nodes`, reaches each of them within this time. */
-enum { ANSWER_DELAY_MS = 5000 };
+enum { SETTLE_MS = 5000 };
+enum { REPEAT_MS = SETTLE_MS + WHEEL_TICK_MS };
 
 /* These bits of a digest stand for a node's configuration. They leave out the entries of the built-in
  * database, which all nodes get in time. The digest of 0.4.0 has no such part. */
@@ -32,6 +33,13 @@ static uint64_t own_digest(const struct shard *sh, uint64_t features)
            (digest_with_settings(sh, d.of_file, features) & digest_config_bits);
 }
 
+static bool heard_config_is(const struct peer_acl *a, uint64_t digest)
+{
+    const uint64_t bits = rpc_features_have_0_5(a->features) ? digest_config_bits : UINT64_MAX;
+    return (a->heard & bits) == (digest & bits);
+}
+
+/* The digest is repeated as long as the configurations differ. */
 static void digest_tell(struct shard *sh, uint32_t peer)
 {
     struct partitions *all = sh->partitions;
@@ -39,17 +47,13 @@ static void digest_tell(struct shard *sh, uint32_t peer)
         return;
     struct peer_acl *a = &all->acl_digests[peer];
     const uint64_t digest = own_digest(sh, all->links[peer].features);
-    if (a->told == digest && !(a->answer_ms && sh->now_ms >= a->answer_ms))
+    const bool is_repeat_due = a->heard && !heard_config_is(a, digest) && sh->now_ms >= a->repeat_ms;
+    if (a->told == digest && !is_repeat_due)
         return;
     a->told = digest;
-    a->answer_ms = 0;
+    if (sh->now_ms >= a->repeat_ms)
+        a->repeat_ms = sh->now_ms + REPEAT_MS;
     SEND_TO_NODE(sh, peer, acl_digest, .digest = digest);
-}
-
-static bool heard_config_is(const struct peer_acl *a, uint64_t digest)
-{
-    const uint64_t bits = rpc_features_have_0_5(a->features) ? digest_config_bits : UINT64_MAX;
-    return (a->heard & bits) == (digest & bits);
 }
 
 /* After a restart, only the roster's flag counts until the peer's digest comes. */
@@ -66,17 +70,26 @@ static void config_differs_set(struct shard *sh, uint32_t peer, bool differs)
         peers_bit_set(&sh->node->peers.other_acl, peer, differs);
 }
 
+static void own_change_note(struct shard *sh)
+{
+    struct own_acl *own = &sh->partitions->own_acl;
+    const uint64_t config = own_digest(sh, RPC_FEATURES) & digest_config_bits;
+    if (own->config && own->config != config)
+        own->settled_ms = sh->now_ms + SETTLE_MS;
+    own->config = config;
+}
+
 void acl_digests_tick(struct shard *sh)
 {
+    own_change_note(sh);
     for (uint32_t peer = 0; sh->number == 0 && peer < PEERS_MAX; peer++) {
         config_differs_set(sh, peer, config_differs(sh, peer));
         digest_tell(sh, peer);
     }
 }
 
-/* A node that keeps its configuration answers a new one with its own digest, after a delay. So the sender
- * learns that this node runs on with another one. A node that is lost before then has only missed the change.
- */
+/* Until this node's change has settled, a peer with another configuration may only have missed it. A peer
+ * that runs on is noticed when it repeats its digest, which release 0.4.0 does not do. */
 void acl_digests_on_message(struct shard *sh, const struct shard_message *m)
 {
     struct peer_acl *a = &sh->partitions->acl_digests[m->peer];
@@ -85,8 +98,10 @@ void acl_digests_on_message(struct shard *sh, const struct shard_message *m)
     a->features = sh->partitions->links[m->peer].features;
     const bool differs = !heard_config_is(a, own_digest(sh, a->features));
     if (is_new)
-        a->answer_ms = differs ? sh->now_ms + ANSWER_DELAY_MS : 0;
-    config_differs_set(sh, m->peer, differs);
+        a->repeat_ms = sh->now_ms + REPEAT_MS;
+    own_change_note(sh);
+    if (!differs || sh->now_ms >= sh->partitions->own_acl.settled_ms || !rpc_features_have_0_5(a->features))
+        config_differs_set(sh, m->peer, differs);
     digest_tell(sh, m->peer);
 }
 

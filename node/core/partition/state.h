@@ -176,8 +176,12 @@ struct partitions {
     struct peer_acl {
         uint64_t told, heard; /* 0: none */
         uint64_t features;    /* of the link by which `heard` came */
-        uint64_t answer_ms;   /* when the peer is told an unchanged digest again; 0: no answer is owed */
+        uint64_t repeat_ms;   /* when the digest is repeated, if the configurations differ */
     } acl_digests[LINKS];
+    struct own_acl {
+        uint64_t config;     /* a part of the digest; 0: not looked at yet */
+        uint64_t settled_ms; /* when the last change of it has had time to reach all nodes */
+    } own_acl;
     struct {
         int64_t ahead_ms; /* of this node's clock */
         bool is_known;
