@@ -112,6 +112,7 @@ covey_library(NAME node_core SOURCES
   pace.c
   partition/acl_digests.c
   partition/announce.c
+  partition/route_ack.c
   partition/route_sync.c
   partition/broadcast.c
   partition/clock.c
@@ -196,6 +197,7 @@ covey_library(NAME node_core SOURCES
   retain/retained_peer.c
   retain/retained_rows.c
   retain/retained_scan.c
+  retain/shard_turns.c
   roam/arrive.c
   roam/claim.c
   roam/claim_tell.c

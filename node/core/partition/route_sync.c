@@ -2,6 +2,7 @@
 #include "node/core/partition/route_sync.h"
 
 #include "node/core/partition/clock.h"
+#include "node/core/partition/route_ack.h"
 #include "node/core/partition/shared_filters.h"
 #include "node/core/partition/slices.h"
 
@@ -148,7 +149,7 @@ bool announcement_take(struct shard *sh, const struct shard_message *m, struct l
     __atomic_store_n(&sh->node->route_generations[partition], sh->partitions->links[m->peer].generation,
                      __ATOMIC_RELEASE);
     known->announced = out->announced = a->announcement;
-    REPLY(sh, m, routes_ack, .partition = partition, .announcement = a->announcement);
+    route_ack_send(sh, m, a);
     return !leadership_eq(&out->lead, &known->lead);
 }
 

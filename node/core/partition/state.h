@@ -50,6 +50,15 @@ struct route_sync {
     uint8_t peer;
 };
 
+/* What a node owes to the leader of a partition, see route_ack.h. */
+struct route_acks {
+    struct route_ack {
+        struct endpoint to; /* id 0: none */
+        uint64_t generation, announcement;
+    } next;
+    bool is_waiting; /* an earlier one waits for other shards */
+};
+
 /* The messages that a partition delivers in slices, see broadcast.h. */
 enum { BROADCASTS_MAX = 32 };
 struct broadcasts {
@@ -167,6 +176,7 @@ struct partitions {
         bool is_called;
     } slices; /* see slices.h */
     struct route_sync route_syncs[PARTITIONS_MAX];
+    struct route_acks route_acks[PARTITIONS_MAX];
     struct edge_set edge_sets[PARTITIONS_MAX];
     struct leader leaders[PARTITIONS_MAX];
     struct partition_clock clocks[PARTITIONS_MAX];

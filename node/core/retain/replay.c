@@ -48,25 +48,6 @@ static void held_release(struct conn *c)
         pending_release(c->shard, c->replay->held[--c->replay->held_n], RC_SUCCESS);
 }
 
-struct replay_barrier *replay_barrier_new(struct replay *r)
-{
-    return mem_dup(&(struct replay_barrier){r}, sizeof(struct replay_barrier));
-}
-
-struct replay *replay_barrier_end(struct replay_barrier *b)
-{
-    struct replay *r = b->replay;
-    free(b);
-    return r;
-}
-
-static void barrier_abandon(struct replay_barrier **b)
-{
-    if (*b)
-        (*b)->replay = NULL;
-    *b = NULL;
-}
-
 void replay_detach(struct conn *c)
 {
     held_release(c);
@@ -79,8 +60,10 @@ void replay_detach(struct conn *c)
     list_del(&r->wait_link);
     list_del(&r->connected_link);
     c->shard->replays.connected_n--;
-    barrier_abandon(&r->barrier);
-    barrier_abandon(&r->mail.call);
+    if (r->barrier)
+        r->barrier->replay = NULL;
+    r->barrier = NULL;
+    replay_mail_abandon(r);
     replay_live_end(r);
     r->conn = NULL;
     r->is_running = false;
@@ -216,9 +199,11 @@ void replay_hold(struct conn *c, struct pending *p)
 /* Every peer knows the route: what it published without it has come here before its answer. */
 static void on_barrier(struct shard *sh, void *arg, enum reason code)
 {
-    struct replay *r = replay_barrier_end(arg);
+    struct replay_barrier *b = arg;
+    struct replay *r = b->replay;
     (void)code;
     (void)sh;
+    free(b);
     if (!r)
         return;
     r->barrier = NULL;
@@ -229,8 +214,10 @@ static void on_barrier(struct shard *sh, void *arg, enum reason code)
 struct pending *replay_barrier(struct conn *c)
 {
     struct replay *r = c->replay;
-    barrier_abandon(&r->barrier); /* the later one is enough */
-    r->barrier = replay_barrier_new(r);
+    if (r->barrier)
+        r->barrier->replay = NULL; /* the later one is enough */
+    r->barrier = mem_zalloc(sizeof *r->barrier);
+    r->barrier->replay = r;
     return pending_new_call(on_barrier, free, r->barrier);
 }
 

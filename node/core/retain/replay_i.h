@@ -39,16 +39,16 @@ struct replay_aside {
 /* Where the retained message of a topic goes among live ones that were held aside. */
 enum replay_where { REPLAY_ELSEWHERE, REPLAY_BEFORE, REPLAY_BEHIND };
 
-/* A wait for the peers or for the mailbox; it may end after the replay. */
+/* A wait for the peers; it may end after the replay. */
 struct replay_barrier {
     struct replay *replay; /* NULL: it is gone */
 };
 
 /* The last wait of a running replay for the mailbox, see replay_mail.c. */
 struct replay_mail {
-    struct replay_barrier *call; /* NULL: the wait has ended */
-    uint64_t record_hash;        /* of the retained message that caused it */
-    uint64_t seen_ms;            /* its start (wall clock): earlier mail has come when it ends */
+    struct mail_wait *wait; /* NULL: the wait has ended */
+    uint64_t record_hash;   /* of the retained message that caused it */
+    uint64_t seen_ms;       /* its start (wall clock): earlier mail has come when it ends */
 };
 
 struct replay {
@@ -95,17 +95,13 @@ static inline uint64_t replay_topic_hash(const struct shard *sh, struct bytes to
     return routes_hash(sh->node->routes, topic) | 1; /* a uidset cannot hold 0 */
 }
 
-/* ---- replay.c ---- */
-
-struct replay_barrier *replay_barrier_new(struct replay *r);
-/* Frees the barrier. Returns its replay, or NULL if that has lost its connection. */
-struct replay *replay_barrier_end(struct replay_barrier *b);
-
 /* ---- replay_mail.c ---- */
 
 /* Returns true, and has replay_run() called later, if older live messages of the stored message's topic may
  * be in the mailbox. */
 bool replay_mail_await(struct replay *r, struct bytes topic, struct bytes record);
+/* The replay loses its connection. */
+void replay_mail_abandon(struct replay *r);
 /* Returns true if the stored message may be newer than the live one of its topic. */
 bool replay_mail_is_behind(const struct replay *r, const struct publication *live, struct bytes record);
 

@@ -52,17 +52,30 @@ void retained_note_change(struct shard *sh, struct bytes key)
                      __ATOMIC_RELEASE);
 }
 
-bool retained_may_have_changed(const struct shard *sh, struct bytes topic, const struct retained_fence *since)
+uint64_t retained_shards_changing(const struct shard *sh, struct bytes topic,
+                                  const struct retained_fence *since)
 {
     const struct node *n = sh->node;
     uint8_t buf[RETAINED_KEY_MAX];
     const uint32_t slot = slot_of(n, retained_key(buf, topic));
+    uint64_t shards = 0;
+    for (uint32_t i = 0; i < n->conf.shards; i++)
+        if (__atomic_load_n(&n->shards[i]->retained_changed[slot], __ATOMIC_ACQUIRE) > since->given[i])
+            shards |= 1ull << i;
+    return shards & ~(1ull << sh->number);
+}
+
+uint64_t retained_shards_storing(const struct shard *sh)
+{
+    const struct node *n = sh->node;
+    uint64_t shards = 0;
+    __atomic_thread_fence(__ATOMIC_SEQ_CST); /* the routes are there before the counts are read */
     for (uint32_t i = 0; i < n->conf.shards; i++) {
-        if (i != sh->number &&
-            __atomic_load_n(&n->shards[i]->retained_changed[slot], __ATOMIC_ACQUIRE) > since->given[i])
-            return true;
+        const uint64_t given = __atomic_load_n(&n->retained_given[i], __ATOMIC_ACQUIRE);
+        if (__atomic_load_n(&n->retained_done[i], __ATOMIC_ACQUIRE) < given)
+            shards |= 1ull << i;
     }
-    return false;
+    return shards & ~(1ull << sh->number);
 }
 
 enum { DIGEST_PAIRS = 16384, DIGEST_PAYLOAD_MAX = 1024 };

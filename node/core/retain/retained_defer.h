@@ -16,8 +16,11 @@ struct shard;
 bool retained_defer(struct shard *sh, struct bytes key, const struct message_in *m, uint32_t ops_before);
 /* Call before retained_given_add() for each change that is not deferred. */
 void retained_note_change(struct shard *sh, struct bytes key);
-/* Returns false if no other shard has changed the topic's message since the fence was set. */
-bool retained_may_have_changed(const struct shard *sh, struct bytes topic,
-                               const struct retained_fence *since);
+/* Returns the other shards, a bit each, that may have changed the topic's message since the fence was set. */
+uint64_t retained_shards_changing(const struct shard *sh, struct bytes topic,
+                                  const struct retained_fence *since);
+/* Returns the other shards that have changes on their way to the store. The rest have posted the mail of all
+ * changes that they have matched with earlier routes than the present ones. */
+uint64_t retained_shards_storing(const struct shard *sh);
 
 #endif
