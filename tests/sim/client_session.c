@@ -107,6 +107,12 @@ void client_on_connack(struct sim *s, struct client *c, const struct wire_packet
 
 void client_connect(struct sim *s, struct client *c, bool clean)
 {
+    const uint32_t node = (uint32_t)world_random(s->world, world_nodes(s->world));
+    if (c->pipe)
+        pipe_free(c->pipe);
+    c->pipe = NULL;
+    if (!world_is_up(s->world, node))
+        return;
     clean |= c->must_clean || may_have_expired(s, c);
     /* Clean Session of 3.1.1 is for both ends of the session. */
     c->persistent = c->returns && !(clean && c->version == 4);
@@ -117,13 +123,6 @@ void client_connect(struct sim *s, struct client *c, bool clean)
                              .clean = clean,
                              .id = c->client_id,
                              .expiry_s = c->persistent ? s->expiry_s : 0};
-    if (c->pipe)
-        pipe_free(c->pipe);
-    uint32_t node = (uint32_t)world_random(s->world, world_nodes(s->world));
-    if (!world_is_up(s->world, node)) {
-        c->pipe = NULL;
-        return;
-    }
     c->moves += node != c->node;
     c->node = node;
     c->pipe = pipe_new(s->world, node, c->client_id);
