@@ -202,6 +202,8 @@
     X(STREAM_RESETS, "partitions.streams.reset")                         \
     X(TUNNELS_REOPENED, "partitions.tunnels.reopened")                   \
     X(TUNNELS_GIVEN_UP, "partitions.tunnels.given_up")                   \
+    X(SUBSCRIBE_TIMEOUTS, "partitions.timeouts.subscribe")               \
+    X(CLEAN_START_TIMEOUTS, "partitions.timeouts.clean_start")           \
     X(BLOBS_STORED, "partitions.blobs.stored")                           \
     X(BLOBS_DELETED, "partitions.blobs.deleted")                         \
     X(PARTITIONS_OPENED, "partitions.opened")                            \

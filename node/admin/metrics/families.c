@@ -213,7 +213,7 @@ const struct family families[] = {
     {"cluster.messages.*", "covey_cluster_messages_events_total", "event", 0,
      "Messages between nodes that were not answered, came again or got another receiver."},
     {"cluster.barrier.waits", "covey_cluster_barrier_waits_total", NULL, 0,
-     "SUBACKs and UNSUBACKs that waited until the other nodes knew."},
+     "SUBACKs and UNSUBACKs that waited until the other nodes knew, but not those of replicated sessions."},
     {"cluster.barrier.timeouts", "covey_cluster_barrier_timeouts_total", NULL, 0,
      "Of these, those that waited in vain."},
     {"cluster.claims", "covey_cluster_claims_total", NULL, 0, "Client ids that other nodes were asked for."},
@@ -239,6 +239,9 @@ const struct family families[] = {
      "Streams between partitions that were closed with unanswered messages, which are sent again."},
     {"partitions.tunnels.*", "covey_partition_tunnels_total", "event", 0,
      "Connections that went on at a leader after a failover, or were closed because they had no leader."},
+    {"partitions.timeouts.*", "covey_partition_timeouts_total", "event", 0,
+     "Times that a node did not confirm new subscriptions of replicated sessions in time, or that a leader "
+     "did not answer a clean start in time."},
     {"partitions.blobs.*", "covey_partition_blobs_total", "event", 0,
      "Large messages that were stored once for many queues of a partition, and deleted again."},
     {"partitions.opened", "covey_partitions_opened_total", NULL, 0,

@@ -59,28 +59,33 @@ static bool is_linked(const struct partition *p, uint32_t peer)
 
 /* ---- barriers ---- */
 
-static bool is_passed(const struct partition *p, const struct route_barrier *b)
+/* Returns true if this node and all linked nodes have the announcement. */
+static bool is_confirmed(const struct partition *p, uint64_t number)
 {
-    const struct announcer *a = &p->announcer;
-    for (uint32_t peer = 0; peer < LINKS; peer++) {
-        bool is_awaited = peer == LINK_SELF || (is_linked(p, peer) && p->shard->now_ms < b->until_ms);
-        if (is_awaited && a->of[peer].acked < b->number)
+    for (uint32_t peer = 0; peer < LINKS; peer++)
+        if ((peer == LINK_SELF || is_linked(p, peer)) && p->announcer.of[peer].acked < number)
             return false;
-    }
     return true;
 }
 
 static void barriers_release(struct partition *p)
 {
     struct announcer *a = &p->announcer;
+    const uint32_t wait_ms = p->shard->node->conf.partitions.barrier_ms;
     list_each_safe (l, &a->barriers) {
         struct route_barrier *b = container_of(l, struct route_barrier, link);
         if (b->number > a->stored)
             return;
         if (!b->until_ms)
-            b->until_ms = p->shard->now_ms + p->shard->node->conf.partitions.barrier_ms;
-        if (!is_passed(p, b))
-            continue;
+            b->until_ms = p->shard->now_ms + wait_ms;
+        if (!is_confirmed(p, b->number)) {
+            if (p->shard->now_ms < b->until_ms || a->of[LINK_SELF].acked < b->number)
+                continue;
+            if (wait_ms && b->number > a->timed_out) {
+                a->timed_out = b->number;
+                COUNT(p->shard, SUBSCRIBE_TIMEOUTS);
+            }
+        }
         list_del(&b->link);
         pending_release(p->shard, b->pending, RC_SUCCESS);
         free(b);
@@ -99,8 +104,7 @@ void announcer_await(struct partition *p, struct pending *pending)
 bool announcer_is_settled(const struct partition *p)
 {
     const struct announcer *a = &p->announcer;
-    return !a->is_wanted && !routes_journal_pending(p->routes) &&
-           is_passed(p, &(struct route_barrier){.number = a->changed, .until_ms = UINT64_MAX});
+    return !a->is_wanted && !routes_journal_pending(p->routes) && is_confirmed(p, a->changed);
 }
 
 void announcer_tick(struct partition *p)

@@ -28,6 +28,7 @@ struct transfers;
 struct announcer {
     uint64_t sealed, stored; /* the numbers of the last announcements in a batch, and in a commit */
     uint64_t changed;        /* the number of the last one that had changes, or all routes for a node */
+    uint64_t timed_out;      /* the number of the last announcement that counted as a timeout */
     struct buffer changes, snapshot;
     struct buffer with_digest; /* the routes in MESSAGE_ROUTES_DIGEST */
     uint64_t digest;

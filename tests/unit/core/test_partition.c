@@ -23,6 +23,7 @@ static void a_suback_waits_until_the_peer_has_the_route(void **state)
     assert_false(packet_was_sent(PACKET_SUBACK));
     PEER_SEND(routes_ack, lead.epoch, .announcement = number);
     assert_true(packet_was_sent(PACKET_SUBACK));
+    assert_int_equal(t.b->sh->counters.v[C_SUBSCRIBE_TIMEOUTS], 0);
 }
 
 static void a_suback_waits_for_a_limited_time(void **state)
@@ -32,6 +33,7 @@ static void a_suback_waits_for_a_limited_time(void **state)
     broker_wait(t.b, BARRIER_MS + WHEEL_TICK_MS);
     turn();
     assert_true(packet_was_sent(PACKET_SUBACK));
+    assert_int_equal(t.b->sh->counters.v[C_SUBSCRIBE_TIMEOUTS], 1);
 }
 
 /* The node behind it would otherwise lack the route until the commit after the link's return. */

@@ -473,10 +473,12 @@ static void on_deadline(struct edge *e)
         return;
     }
     struct connect k = connect_of(e);
-    if (intent_of(e->conn, &k) == INTENT_DISCARD)
-        go_local(e, false);
-    else
+    if (intent_of(e->conn, &k) != INTENT_DISCARD) {
         refuse(e);
+        return;
+    }
+    COUNT(e->shard, CLEAN_START_TIMEOUTS);
+    go_local(e, false);
 }
 
 /* Treats a CONNECT that waits for a leader like one that comes now. False: the edge is gone. */
