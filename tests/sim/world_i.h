@@ -101,7 +101,8 @@ struct world {
     bool has_death; /* since it was last whole */
     uint64_t death_ms;
     uint64_t breaches;
-    uint64_t timeouts;
+    uint64_t timeouts, subscribe_timeouts;
+    bool has_unconfirmed_routes; /* a partition has sent a SUBACK without a node's confirmation */
     uint8_t next_address;
     char disagreement[200];
     struct trace *trace;
@@ -161,6 +162,10 @@ void raft_net_break(struct world *w, uint32_t a, uint32_t b);
 bool replicas_is_busy(const struct world *w);
 /* Every node is up and has the routes of all partitions, and these have their replicas. */
 bool replicas_has_leaders(const struct world *w);
+/* How often the leaders of partitions have sent SUBACKs without the confirmation of a linked node. */
+uint64_t replicas_subscribe_timeouts(const struct world *w);
+/* All linked nodes have confirmed the present routes to each leader. */
+bool replicas_routes_are_confirmed(const struct world *w);
 
 /* ---- world_retained.c ----------------------------------------------------------------------------- */
 /* NULL: all nodes have the same. Otherwise what differs. */

@@ -377,18 +377,23 @@ void net_look_whole(struct world *w)
     links_note(w);
     death_note(w);
     bool linked = pairs_all(w, is_linked);
-    uint64_t timeouts = timeouts_count(w);
-    if (timeouts > w->timeouts) {
+    const uint64_t timeouts = timeouts_count(w), subscribe_timeouts = replicas_subscribe_timeouts(w);
+    const bool is_route_late = subscribe_timeouts > w->subscribe_timeouts;
+    if (is_route_late || w->has_unconfirmed_routes)
+        w->has_unconfirmed_routes = !replicas_routes_are_confirmed(w);
+    if (timeouts > w->timeouts || is_route_late) {
         w->breaches++;
         w->is_whole = false; /* until all is confirmed */
         world_trace(w, "a claim or a subscription was not confirmed in time");
     }
     w->timeouts = timeouts;
+    w->subscribe_timeouts = subscribe_timeouts;
     if (w->is_whole && !linked) {
         w->breaches++;
         w->is_whole = false;
         world_trace(w, "no longer whole");
-    } else if (!w->is_whole && linked && pairs_all(w, is_confirmed) && replicas_has_leaders(w)) {
+    } else if (!w->is_whole && linked && pairs_all(w, is_confirmed) && !w->has_unconfirmed_routes &&
+               replicas_has_leaders(w)) {
         w->is_whole = true;
         world_trace(w, "whole");
     }

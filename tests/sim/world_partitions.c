@@ -2,6 +2,7 @@
 /* The partitions of a simulated cluster, seen from outside: their rows, their leaders and their replicas. */
 #include "cluster/raft/lead.h"
 #include "cluster/raft/rows_view.h"
+#include "node/core/partition/announce.h"
 #include "node/core/session/session.h"
 #include "proto/record/record.h"
 #include "storage/walk.h"
@@ -173,4 +174,25 @@ bool replicas_has_leaders(const struct world *w)
         if (!n->node || (!w->is_unfounded && n->node->peers.partitions_unknown))
             return false;
     return w->is_unfounded || world_is_safe(w);
+}
+
+uint64_t replicas_subscribe_timeouts(const struct world *w)
+{
+    uint64_t count = 0;
+    for (const struct world_node *n = w->nodes; n < w->nodes + w->nodes_n; n++)
+        for (uint32_t i = 0; n->node && i < n->node->conf.shards; i++)
+            count += n->node->shards[i]->counters.v[C_SUBSCRIBE_TIMEOUTS];
+    return count;
+}
+
+bool replicas_routes_are_confirmed(const struct world *w)
+{
+    for (const struct world_node *n = w->nodes; n < w->nodes + w->nodes_n; n++) {
+        for (uint32_t i = 0; n->node && i < w->partitions_n; i++) {
+            const struct partitions *all = n->node->shards[i % n->node->conf.shards]->partitions;
+            if (all && all->led[i] && !announcer_is_settled(all->led[i]))
+                return false;
+        }
+    }
+    return true;
 }
