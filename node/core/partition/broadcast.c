@@ -265,6 +265,9 @@ void deliver_to_partition(struct partition *to, struct publication *p, const str
     enum topic_verdict verdict;
     const struct match *match = subs_match(&to->subs, p->m.topic, &verdict);
     const uint32_t before = p->receivers;
+    /* An expired session gets no message, but it may live on at a new leader until its end is committed. */
+    if (unlikely(to->batches_stored < to->expiry_batch) && p->m.qos)
+        persist_wait(&to->persist, publication_wait(p));
     if (pick->group.n)
         share_arrive(to->shard, to, p, match, pick);
     else if (match && !broadcast_takes(to, p, match))

@@ -102,6 +102,7 @@ struct partition {
     struct list tunnels_busy;    /* all that have a packet to read or to answer, and some others */
     struct list asks;            /* see tunnel/ask.h */
     uint64_t batches_sealed, batches_stored;
+    uint64_t expiry_batch; /* the batch that deletes the last session that has expired */
     uint32_t changes_told; /* persist.changes, as peers.partition_changes has counted it */
     uint64_t queued_bytes; /* about what messages add to the next batch */
     uint32_t batch_bytes;  /* see partition_open() */

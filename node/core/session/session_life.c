@@ -176,6 +176,8 @@ static void session_end_for(struct session *s, const char *reason)
 void session_end(struct session *s)
 {
     const char *reason = s->expiry_s ? NULL : reason_in_doubt(s);
+    if (s->partition && session_is_over(s))
+        session_partition(s)->expiry_batch = session_partition(s)->batches_sealed + 1;
     session_end_for(s, reason ? reason : session_is_over(s) ? "expired" : "discarded");
 }
 
