@@ -10,7 +10,12 @@ if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
   set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "Debug, Release, RelWithDebInfo or None" FORCE)
 endif()
 
-set(CMAKE_C_STANDARD 11)
+if(NOT (CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 16) AND
+   NOT (CMAKE_C_COMPILER_ID STREQUAL "Clang" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 22))
+  message(FATAL_ERROR "Covey needs GCC 16 or Clang 22, or a later version. ${CMAKE_C_COMPILER} is "
+    "${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}. Name another compiler in CC, and configure again with --fresh.")
+endif()
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -41,7 +46,8 @@ if(COVEY_SANITIZE)
   add_compile_options(-fsanitize=${COVEY_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   # With sanitizers gcc omits --as-needed, and every test program would load all 50 libraries of the broker.
   add_link_options(-fsanitize=${COVEY_SANITIZE} -Wl,--as-needed -Wl,--build-id=none)
-  add_link_options(-no-pie) # each start would relocate the pointers in the sanitizers' tables
+  # Each start of a position-independent program would relocate the pointers in the sanitizers' tables.
+  add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
 endif()
 # The tables for UBSan's messages double the size of the program, and the leak check reads them at each exit. Without
 # them, UBSan makes the same checks and stops at an illegal instruction, for which ASan prints the stack.

@@ -8,7 +8,7 @@ import hardening
 from engine import ROOT, run
 from harness import scratch
 
-PROJECT = f"""cmake_minimum_required(VERSION 3.25)
+PROJECT = f"""cmake_minimum_required(VERSION 4.4)
 project(level C)
 include("{ROOT}/cmake/CoveyHardening.cmake")
 add_executable(level level.c)

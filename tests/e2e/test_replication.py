@@ -195,7 +195,7 @@ class Library(unittest.TestCase):
     def configure(self, header):
         """Runs cmake/CoveyRaft.cmake against a libraft with this header."""
         folder = harness.scratch()
-        for name, text in (("raft.h", header), ("libraft.a", ""), ("CMakeLists.txt", f"""cmake_minimum_required(VERSION 3.25)
+        for name, text in (("raft.h", header), ("libraft.a", ""), ("CMakeLists.txt", f"""cmake_minimum_required(VERSION 4.4)
 project(probe C)
 set(RAFT_INCLUDE ${{CMAKE_SOURCE_DIR}})
 set(RAFT_ARCHIVE ${{CMAKE_SOURCE_DIR}}/libraft.a)

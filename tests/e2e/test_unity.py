@@ -33,7 +33,7 @@ TOGETHER = {
 class Batches(unittest.TestCase):
     def test_only_sources_without_a_conflict_share_one(self) -> None:
         folder = scratch()
-        files = {**HEADERS, "CMakeLists.txt": "cmake_minimum_required(VERSION 3.25)\nproject(p C)\ninclude_directories(.)\n"
+        files = {**HEADERS, "CMakeLists.txt": "cmake_minimum_required(VERSION 4.4)\nproject(p C)\ninclude_directories(.)\n"
                                               f'include("{ROOT}/cmake/CoveyUnity.cmake")\n'}
         for name, (first, second) in {**APART, **TOGETHER}.items():
             files.update({f"{name}_1.c": first, f"{name}_2.c": second})

@@ -30,7 +30,8 @@ BATCHES = os.path.join(ROOT, "build", "lint")
 CACHE = cache.path_of("clang-tidy")
 CACHE_LOCK = threading.Lock()
 KNOWN = set(cache.read(CACHE))
-VERSION = subprocess.run(["clang-tidy", "--version"], capture_output=True, check=True).stdout
+PROGRAM = "clang-tidy-22"
+VERSION = subprocess.run([PROGRAM, "--version"], capture_output=True, check=True).stdout
 GCC_OPTIONS_IGNORED = ["--extra-arg=-Qunused-arguments", "--extra-arg=-Wno-error"]      # the commands of the build are those of gcc
 WITHOUT_ANALYZER = "--checks=-clang-analyzer-*"     # the path analyzer takes nearly all of the time
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # the analyzer's graph is large, and read at random
@@ -71,7 +72,7 @@ def lint(entry, is_without_analyzer, exempt):
     is_unit_test = re.match(r"tests/(unit|io)/(.*/)?test_", os.path.relpath(entry["file"], ROOT))
     more = ["--extra-arg=-include" + ASSERTS] if is_unit_test else []
     more += [WITHOUT_ANALYZER] if is_without_analyzer else []
-    result = subprocess.run(["clang-tidy", "-p", BATCHES, "--quiet", *GCC_OPTIONS_IGNORED, *more, entry["file"]],
+    result = subprocess.run([PROGRAM, "-p", BATCHES, "--quiet", *GCC_OPTIONS_IGNORED, *more, entry["file"]],
                             capture_output=True, text=True, check=False, env={**os.environ, **HUGE_PAGES})
     found = findings(result.stdout)
     if result.returncode == 0 or (found and found <= read_wrong()):

@@ -14,6 +14,7 @@ import passed
 from tree import Tree
 
 BUILDS = ("release", "dev", "asan")
+CLANG = "clang-22"
 LEADING_INCLUDE = re.compile(r'(?>\s+|/\*.*?\*/|//[^\n]*)*#include "([^"]+)"', re.S)
 
 # Folders without I/O, clock, threads and randomness of their own.
@@ -174,7 +175,7 @@ def compile_alone(command, scratch, names):
             # Twice: the guard works. The extern keeps the unit from being empty.
             file.write(f'#include "{name}"\n#include "{name}"\nextern int tidy_unused;\n')
     words = [*command, sources[0]]
-    if command[0] == "clang":   # it takes longer to start than to read a header, and its front end takes many files
+    if command[0] == CLANG:   # it takes longer to start than to read a header, and its front end takes many files
         words = shlex.split(subprocess.run([*words, "-###"], capture_output=True, text=True, check=True).stderr.splitlines()[-1])
     result = subprocess.run([*words, *sources[1:]], capture_output=True, text=True, check=False)
     if not result.returncode:
@@ -197,10 +198,10 @@ def leading_headers(tree):
 def headers_compile_alone(tree):
     """Clang reads every header. Gcc, which the build uses, reads those that the build does not compile alone."""
     # Most generated or inline code is allowed to be unused; everything else is an error.
-    flags = ["-std=c11", "-fsyntax-only", "-Wall", "-Wextra", "-Werror", "-Wno-unused-function", *compile_flags(tree)]
-    compilers = [c for c in ("gcc", "clang") if shutil.which(c)]
+    flags = ["-std=c23", "-fsyntax-only", "-Wall", "-Wextra", "-Werror", "-Wno-unused-function", *compile_flags(tree)]
+    compilers = [c for c in ("gcc", CLANG) if shutil.which(c)]
     if len(compilers) < 2:
-        yield "gcc and clang are needed"
+        yield f"gcc and {CLANG} are needed"
     for compiler in compilers:
         skipped = leading_headers(tree) if compiler == "gcc" else ()
         names, command = [name for name in tree.headers if name not in skipped], [compiler, *flags]

@@ -1,5 +1,5 @@
 # Writes the table of alarm_texts.h to OUT, from the dashboard's texts in the folder I18N and in the files MODULE_TEXTS.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # Appends the string at a path of the JSON to the variable rows, as a C string.
 function(field_append json)

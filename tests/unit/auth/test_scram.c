@@ -332,7 +332,7 @@ static void verifiers_that_are_none(void **state)
 
 /* ---- users that are not there --------------------------------------------------------------------- */
 
-static const uint8_t secret[SCRAM_KEY_N] = "the secret of this test, 32 byte";
+[[gnu::nonstring]] static const uint8_t secret[SCRAM_KEY_N] = "the secret of this test, 32 byte";
 
 static struct scram_verifier invented(const char *name, const struct scram_kinds *kinds)
 {
