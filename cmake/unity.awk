@@ -62,7 +62,7 @@ function scan_directive(file, line,    words) {
 }
 
 function scan_declaration(file, line,    words) {
-    gsub(/__attribute__\(\([^)]*\)+|_Alignas\([^)]*\)|_Atomic\([^)]*\)|"[^"]*"/, "", line)
+    gsub(/__attribute__\(\([^)]*\)+|(_A|a)lignas\([^)]*\)|_Atomic\([^)]*\)|"[^"]*"/, "", line)
     sub(/^ +/, "", line)
     if (match(line, /(struct|union|enum) [a-z0-9_]+( [{]|;)/)) {
         split(substr(line, RSTART), words, /[ ;]/)
@@ -77,7 +77,7 @@ function scan_declaration(file, line,    words) {
         return
     }
     # A source's external names are declared by a header.
-    if (file ~ /\.c$/ ? line !~ /^(static|typedef|[}]) / : line ~ /^_Static_assert/)
+    if (file ~ /\.c$/ ? line !~ /^(static|typedef|[}]) / : line ~ /^(_S|s)tatic_assert/)
         return
     sub(/ \(\*/, " ", line) # a pointer to a function
     gsub(/= [^,;]*[{][^}]*[}]?/, "=", line)
@@ -91,6 +91,7 @@ function scan(file,    line, is_in_enum, headers, n) {
     if (file in lines)
         return
     for (lines[file] = 0; (getline line <file) > 0; lines[file]++) {
+        sub(/^\[\[[^]]*\]\] /, "", line) # an attribute
         if (line ~ /^#/) {
             scan_directive(file, line)
         } else if (is_in_enum || line ~ /^([A-Za-z_]|[}] )/) {

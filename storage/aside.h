@@ -5,7 +5,6 @@
 /* The folders of a data directory with a store that was set aside: store.aside-TIME, and
  * replicated.aside-TIME. An empty file in the latter tells the reason. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define ASIDE_INFIX ".aside-"

@@ -11,7 +11,6 @@
  * before they go on, and many commits follow at once.
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct commit_pace {

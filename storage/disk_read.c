@@ -31,7 +31,7 @@ static struct {
     struct block_id bad[DISK_BAD_BLOCKS_MAX];
 } disk_history = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-static _Thread_local uint64_t thread_outages;
+static thread_local uint64_t thread_outages;
 
 /* A block that is being judged. */
 struct block_trial {
@@ -119,7 +119,7 @@ static ssize_t uncached_read(int fd, uint8_t *block, off_t at)
 /* Zeros prove nothing, since a hole is read without the disk. */
 static bool block_has_data(int fd, off_t at)
 {
-    _Alignas(DISK_BLOCK_BYTES) uint8_t block[DISK_BLOCK_BYTES];
+    alignas(DISK_BLOCK_BYTES) uint8_t block[DISK_BLOCK_BYTES];
     const ssize_t n = at < 0 ? 0 : uncached_read(fd, block, at);
     return n > 0 && (block[0] || memcmp(block, block + 1, (size_t)n - 1) != 0);
 }
@@ -193,7 +193,7 @@ static enum disk_verdict block_reread(int fd, off_t at, uint8_t *block, off_t *l
 
 enum disk_verdict disk_block_judge(int fd, off_t at)
 {
-    _Alignas(DISK_BLOCK_BYTES) uint8_t block[DISK_BLOCK_BYTES];
+    alignas(DISK_BLOCK_BYTES) uint8_t block[DISK_BLOCK_BYTES];
     const enum disk_verdict verdict = block_reread(fd, at - at % DISK_BLOCK_BYTES, block, &(off_t){0});
     if (verdict == DISK_OUTAGE)
         disk_outage_note();
@@ -205,7 +205,7 @@ enum disk_verdict disk_block_judge(int fd, off_t at)
 /* As pread(), up to the end of the first block. */
 static ssize_t block_part_reread(int fd, uint8_t *out, size_t n, off_t at)
 {
-    _Alignas(DISK_BLOCK_BYTES) uint8_t block[DISK_BLOCK_BYTES] = {0};
+    alignas(DISK_BLOCK_BYTES) uint8_t block[DISK_BLOCK_BYTES] = {0};
     const off_t skipped = at % DISK_BLOCK_BYTES;
     off_t left = 0;
     const enum disk_verdict verdict = block_reread(fd, at - skipped, block, &left);

@@ -6,7 +6,6 @@
  * read alone, while the disk returns other blocks. A bad block reads as zeros, so the checksums above find it
  * as they find any damage. Every other lasting error is an *outage*, which says nothing about the data. */
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

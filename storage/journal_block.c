@@ -13,7 +13,7 @@ enum {
     SECTOR_CHECKSUM_AT = SECTOR_HEAD_BYTES + SECTOR_DATA_BYTES,
     SECTOR_SUMS_AT = SECTOR_CHECKSUM_AT + CHECKSUM_BYTES,
 };
-_Static_assert(SECTOR_SUMS_AT + ECC_SUMS_BYTES == JOURNAL_SECTOR_BYTES, "the parts fill a sector");
+static_assert(SECTOR_SUMS_AT + ECC_SUMS_BYTES == JOURNAL_SECTOR_BYTES, "the parts fill a sector");
 
 static uint8_t *sector_at(uint8_t *block, size_t i)
 {

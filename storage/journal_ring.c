@@ -76,7 +76,7 @@ bool journal_ring_append(struct journal_ring *r, uint64_t first, struct bytes re
 /* A block that cannot be read has no readable sector. */
 static enum err ring_read(struct journal_file *f, uint64_t number, struct journal_block *out)
 {
-    _Alignas(JOURNAL_BLOCK_BYTES) uint8_t block[JOURNAL_BLOCK_BYTES];
+    alignas(JOURNAL_BLOCK_BYTES) uint8_t block[JOURNAL_BLOCK_BYTES];
     const enum err e = f->read(f, (uint32_t)(number % f->blocks_max), block);
     if (e != OK)
         memset(block, 0, sizeof block);

@@ -5,7 +5,6 @@
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 
-#include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -8,7 +8,6 @@
 #include "storage/commit_delay.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 enum { SLOW_WATCH_KEEP_MS = 10000 }; /* the disk counts as slow for so long after its last slow write */
 

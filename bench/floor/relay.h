@@ -7,7 +7,6 @@
 #include "bench/floor/topics.h"
 #include "node/io/gather.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

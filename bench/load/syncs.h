@@ -4,7 +4,6 @@
 #ifndef BENCH_LOAD_SYNCS_H
 #define BENCH_LOAD_SYNCS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

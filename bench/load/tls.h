@@ -7,7 +7,6 @@
 #ifndef BENCH_LOAD_TLS_H
 #define BENCH_LOAD_TLS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -6,7 +6,6 @@
 #ifndef BENCH_LOAD_WS_H
 #define BENCH_LOAD_WS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -12,7 +12,6 @@
 #include "node/mail/mailbox.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cluster_io;

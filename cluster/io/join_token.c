@@ -13,7 +13,7 @@ enum {
     FIXED_N = SECRET_ID_N + JOIN_TOKEN_KEY_N + 2 + CHECKSUM_N,
     VARIANT = sodium_base64_VARIANT_URLSAFE_NO_PADDING,
 };
-_Static_assert(PREFIX_N + (FIXED_N + V6_N) / 3 * 4 + 1 == JOIN_TOKEN_TEXT_N, "room for the longest token");
+static_assert(PREFIX_N + (FIXED_N + V6_N) / 3 * 4 + 1 == JOIN_TOKEN_TEXT_N, "room for the longest token");
 
 /* ---- keys ---- */
 

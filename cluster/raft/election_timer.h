@@ -4,7 +4,6 @@
 
 /* A server's knowledge of its leader, and the election timeout that follows from it. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct election_timer {

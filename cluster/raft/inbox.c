@@ -169,7 +169,7 @@ static bool frame_take(struct multiraft *m, struct peer *p, const RaftFrame *fra
 /* Memory for an unpacked frame, which would take five allocations for each entry. */
 struct frame_arena {
     size_t used;
-    _Alignas(max_align_t) uint8_t bytes[32 << 10];
+    alignas(max_align_t) uint8_t bytes[32 << 10];
 };
 
 static void *frame_arena_take(void *arena, size_t n)
@@ -178,7 +178,7 @@ static void *frame_arena_take(void *arena, size_t n)
     if (n > sizeof a->bytes - a->used)
         return NULL;
     uint8_t *p = a->bytes + a->used;
-    a->used += n + (0 - n) % _Alignof(max_align_t);
+    a->used += n + (0 - n) % alignof(max_align_t);
     return p;
 }
 

@@ -5,7 +5,6 @@
 /* The members "qos" and "retain" of an ACL entry in EMQX's JSON, as the conditions of node/rights/acl.h. */
 
 #include <jansson.h>
-#include <stdbool.h>
 
 enum { ACL_CONDITIONS_N = 32 };
 

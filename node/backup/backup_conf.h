@@ -4,7 +4,6 @@
 
 /* The keys below `backup`. The strings live until the next reload. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct backup_conf {

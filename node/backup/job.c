@@ -169,7 +169,7 @@ struct backup_job *backup_job_new(const struct backup_job_conf *conf)
     const struct admin_conf *admin = &conf->env->conf;
     const uint64_t started_ms = conf->started_s * 1000, now_ms = wall_ms();
     const uint64_t min_free_bytes = admin->backup->min_free_bytes;
-    struct backup_job *j = aligned_alloc(_Alignof(struct backup_job), sizeof *j);
+    struct backup_job *j = aligned_alloc(alignof(struct backup_job), sizeof *j);
     CHECK(j);
     memset(j, 0, sizeof *j);
     j->conf = *conf;

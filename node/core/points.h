@@ -20,8 +20,6 @@
 #include "proto/base/check.h"
 #include "proto/mqtt/packet.h"
 
-#include <stdbool.h>
-
 struct conn;
 struct match;
 struct publication;
@@ -434,7 +432,7 @@ enum point {
 #undef X
         POINTS
 };
-_Static_assert(POINTS <= 64, "a bit for each");
+static_assert(POINTS <= 64, "a bit for each");
 
 /* Of a shard. */
 struct points {

@@ -98,7 +98,7 @@ static inline void publication_clear(struct publication *p)
 {
     enum { PIECE = 64, BEGIN = sizeof p->m, REST = sizeof *p - BEGIN - 2 * PIECE };
     char *at = (char *)p + BEGIN;
-    _Static_assert(REST <= PIECE, "one line more");
+    static_assert(REST <= PIECE, "one line more");
     memset(at, 0, PIECE);
     memset(at + PIECE, 0, PIECE);
     memset(at + 2 * PIECE, 0, REST);

@@ -5,8 +5,6 @@
 /* Where the pid file and the control socket are while their disk is too full to create them: in a private
  * folder in /dev/shm, whose name follows from the proper path. */
 
-#include <stdbool.h>
-
 enum { FALLBACK_PATH_MAX = 96 };
 
 /* Whether an errno says that a disk or a quota has no block or inode left. */

@@ -2,7 +2,6 @@
 #ifndef COVEY_FILE_LINE_H
 #define COVEY_FILE_LINE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The first line of a file in which programs or the system keep a value, as those below /proc and /sys:

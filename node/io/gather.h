@@ -12,7 +12,6 @@
  * Fewer packets mean that clients wait for an answer before they send again. Pauses only slow such clients
  * down, so the next attempt is put off, for longer each time. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A moment, and how many packets and mails had arrived by then. */

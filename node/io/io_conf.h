@@ -5,7 +5,6 @@
 /* How a listener is configured. Certificates and transports know this of the I/O side, and not whoever runs
  * it (io.h). What it points at outlives it. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>

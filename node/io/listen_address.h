@@ -4,7 +4,6 @@
 
 /* The IPv4 and IPv6 addresses of listening sockets: their text, their conflicts, and who else has them. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>

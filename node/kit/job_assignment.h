@@ -6,7 +6,6 @@
  * decides it. A job that `decided` lacks is undecided: another node has yet to answer. */
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* In the zero value all jobs are undecided. */
 struct job_assignment {

@@ -2,7 +2,6 @@
 #ifndef COVEY_KIT_NODE_NAME_H
 #define COVEY_KIT_NODE_NAME_H
 
-#include <stdbool.h>
 #include <string.h>
 
 /* NAME@HOST. A node's name is a level of topics under $SYS, and is printed in single quotes. */

@@ -6,7 +6,6 @@
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -52,7 +51,7 @@
 /* clang-format on */
 #define ALL(X) WITH_RESULT(X) WITHOUT_RESULT(X) VARIADIC(X)
 
-#define FIELD(type, name, parameters, arguments) __typeof__(name) *name;
+#define FIELD(type, name, parameters, arguments) typeof(name) *name;
 #define NAME(type, name, parameters, arguments)  #name,
 
 static struct functions {
@@ -64,7 +63,7 @@ static void load(void)
 {
     static const char *const names[] = {ALL(NAME)};
     void *found[sizeof names / sizeof names[0]];
-    _Static_assert(sizeof found == sizeof functions, "POSIX lets void * hold a function");
+    static_assert(sizeof found == sizeof functions, "POSIX lets void * hold a function");
     void *file = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (!file || !(found[i] = dlsym(file, names[i]))) {
@@ -108,7 +107,7 @@ WITHOUT_RESULT(DEFINE_WITHOUT_RESULT)
 /* The number of an option tells the type of its value: a long, a curl_off_t, or a pointer. */
 CURLcode(curl_easy_setopt)(CURL *c, CURLoption option, ...)
 {
-    __typeof__(functions.curl_easy_setopt) set = loaded()->curl_easy_setopt;
+    typeof(functions.curl_easy_setopt) set = loaded()->curl_easy_setopt;
     const bool is_offset = option >= CURLOPTTYPE_OFF_T && option < CURLOPTTYPE_BLOB;
     va_list rest;
     va_start(rest, option);
@@ -122,7 +121,7 @@ CURLcode(curl_easy_setopt)(CURL *c, CURLoption option, ...)
 /* No option of a multi handle that is still in use takes a curl_off_t. */
 CURLMcode(curl_multi_setopt)(CURLM *m, CURLMoption option, ...)
 {
-    __typeof__(functions.curl_multi_setopt) set = loaded()->curl_multi_setopt;
+    typeof(functions.curl_multi_setopt) set = loaded()->curl_multi_setopt;
     va_list rest;
     va_start(rest, option);
     const CURLMcode code = option < CURLOPTTYPE_OBJECTPOINT ? set(m, option, va_arg(rest, long))

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/libcurl/system_cas.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <unistd.h>
 

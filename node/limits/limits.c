@@ -171,7 +171,7 @@ enum limit_scope payers_try_add(const struct shard *sh, const struct payers *p, 
 
 struct limits *limits_new(uint64_t seed)
 {
-    struct limits *l = aligned_alloc(_Alignof(struct limits), sizeof *l);
+    struct limits *l = aligned_alloc(alignof(struct limits), sizeof *l);
     CHECK(l);
     usage_table_init(&l->usage, seed);
     owners_init(l);

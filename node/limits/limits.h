@@ -8,7 +8,6 @@
 
 #include "proto/base/err.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct conn;

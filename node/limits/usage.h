@@ -39,7 +39,7 @@ struct usage {
 };
 
 struct usage_stripe {
-    _Alignas(64) uint32_t lock;
+    alignas(64) uint32_t lock;
     struct ptrtab entries;
 };
 

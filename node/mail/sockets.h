@@ -9,7 +9,6 @@
 
 #include "proto/base/err.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/epoll.h>
 

@@ -5,7 +5,6 @@
 /* Keeps connectors away from link-local addresses. Cloud providers serve a machine's credentials there, so
  * whoever may create a connector could otherwise reach them. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/socket.h>
 

@@ -14,7 +14,7 @@
 
 #include "node/outbound/outbound.h"
 
-#define LIBRARY_FIELD(f)                       __typeof__(f) *f;
+#define LIBRARY_FIELD(f)                       typeof(f) *f;
 #define LIBRARY_NAME(f)                        #f,
 #define LIBRARY(file_, package_, names_, lib_) LIBRARY_OR(file_, NULL, package_, names_, lib_)
 #define LIBRARY_OR(file_, other_files_, package_, names_, lib_)                           \

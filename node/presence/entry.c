@@ -7,7 +7,7 @@
 #include "node/core/session/session_tenant.h"
 #include "proto/base/hash.h"
 
-_Static_assert((int)PRESENCE_TOPIC_MAX <= (int)RETAINED_PREFIX_MAX, "the key of a record is its topic");
+static_assert((int)PRESENCE_TOPIC_MAX <= (int)RETAINED_PREFIX_MAX, "the key of a record is its topic");
 
 struct bytes presence_conn_topic(uint8_t room[PRESENCE_TOPIC_MAX], const struct conn *c)
 {

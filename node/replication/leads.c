@@ -9,8 +9,8 @@
 #include <stdlib.h>
 
 enum { ENTRY_BYTES_MAX = MULTIRAFT_BATCH_BYTES_MAX / 2, PART_BYTES_MAX = 1 << 20, ROUND_MS_MAX = 50 };
-_Static_assert(PARTITION_MESSAGE_BYTES_MAX + (512 << 10) < MULTIRAFT_BATCH_BYTES_MAX,
-               "a chunk fits into an entry without pieces");
+static_assert(PARTITION_MESSAGE_BYTES_MAX + (512 << 10) < MULTIRAFT_BATCH_BYTES_MAX,
+              "a chunk fits into an entry without pieces");
 
 struct order {
     enum { ORDER_OPEN, ORDER_CLOSE, ORDER_STORED, ORDER_ROOM, ORDER_HAND_OVER } what;

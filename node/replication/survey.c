@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-_Static_assert(sizeof((struct partition_status *)0)->copies >= CONFIG_SERVERS_MAX, "room for all voters");
+static_assert(sizeof((struct partition_status *)0)->copies >= CONFIG_SERVERS_MAX, "room for all voters");
 
 /* members_n: there is no such member. */
 static uint32_t member_index(const struct survey *s, uint64_t key)

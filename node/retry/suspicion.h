@@ -9,7 +9,6 @@
  * The caller orders the attempts by positions, which are numbers that grow. `accepted_at` is the position of
  * the latest attempt that the server has accepted. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The failures of a message, other than refusals, before the next one can make it poison. A failing server

@@ -13,7 +13,6 @@
  *
  * Initialize the struct with zeros and set `rate_max`. Times are monotonic. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { THROTTLE_STEP_MS = 20000, THROTTLE_PAUSE_MS_MIN = 100, THROTTLE_PAUSE_MS_MAX = 30000 };

@@ -10,7 +10,6 @@
 #include "node/schema/setting_flag.h"
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum schema_type {

@@ -22,7 +22,7 @@ static void conf_strings_map(struct oidc_conf *c, const char *(*map)(const char 
     const char **const all[] = {&c->issuer,        &c->client_id, &c->client_secret_file,
                                 &c->dashboard_url, &c->scope,     &c->username_claim,
                                 &c->groups_claim,  &c->cafile,    &c->proxy};
-    _Static_assert(sizeof all == sizeof *c, "each field is listed");
+    static_assert(sizeof all == sizeof *c, "each field is listed");
     for (size_t i = 0; i < array_len(all); i++)
         *all[i] = map(*all[i]);
 }

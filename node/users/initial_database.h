@@ -9,8 +9,6 @@
  * ranks below every change by a person. The record REGISTRY_INITIAL_MARK has that stamp too, and the time as
  * its value. A file enters only if it ranks above the mark, which a restore stamps anew. */
 
-#include <stdbool.h>
-
 struct admin_env;
 
 struct initial_database {

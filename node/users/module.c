@@ -76,7 +76,7 @@ const struct admin_module switches_module = {
 
 /* ---- the table of users and ACL entries ---- */
 
-_Static_assert((int)REGISTRY_BUCKETS == TABLE_BUCKETS, "the engine's buckets are those of the registry");
+static_assert((int)REGISTRY_BUCKETS == TABLE_BUCKETS, "the engine's buckets are those of the registry");
 
 struct users_state *users_state_of(const struct admin_env *env)
 {

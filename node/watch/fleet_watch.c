@@ -31,7 +31,7 @@ struct fleet_watch {
     uint32_t walk_slot;
     uint64_t walk_due_ms;
 };
-_Static_assert(sizeof(struct fleet_sampling) == sizeof(uint32_t), "one atomic store sets the sampling");
+static_assert(sizeof(struct fleet_sampling) == sizeof(uint32_t), "one atomic store sets the sampling");
 
 static struct fleet_watch *fleet_watch_of(const struct shard *sh)
 {

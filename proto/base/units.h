@@ -7,7 +7,6 @@
  * malformed or overflows; the caller checks the range. A printer writes the shortest exact form, which the
  * parser reads back to the same number. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { UNITS_TEXT_MAX = 64 }; /* bytes that a printer needs at most */

@@ -5,7 +5,6 @@
 /* Who has allowed a subscription or a will that no ACL entry matches. The grant counts only on a node that
  * has one of its grantors. A set of these bits is kept in a uint8_t. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

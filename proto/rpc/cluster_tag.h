@@ -4,7 +4,6 @@
 
 /* The identity of a node's cluster, as it is sent in greetings and in gossip. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cluster_tag {

@@ -450,7 +450,7 @@ struct shard_message {
     };
 };
 /* The struct of the kind with this name. */
-#define MESSAGE_TYPE(name) __typeof__(((struct shard_message *)0)->name)
+#define MESSAGE_TYPE(name) typeof(((struct shard_message *)0)->name)
 
 /* Each kind has a function, such as message_open_put, that appends a message to a frame, and returns its end.
  * If the last field has a length but no pointer, the caller writes those bytes before that end. */

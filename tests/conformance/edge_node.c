@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-__typeof__(replication_new) real_replication_new __asm__("__real_replication_new");
-__typeof__(replication_new) test_replication_new __asm__("__wrap_replication_new");
-__typeof__(host_set_mode) real_host_set_mode __asm__("__real_host_set_mode");
-__typeof__(host_set_mode) test_host_set_mode __asm__("__wrap_host_set_mode");
+typeof(replication_new) real_replication_new __asm__("__real_replication_new");
+typeof(replication_new) test_replication_new __asm__("__wrap_replication_new");
+typeof(host_set_mode) real_host_set_mode __asm__("__real_host_set_mode");
+typeof(host_set_mode) test_host_set_mode __asm__("__wrap_host_set_mode");
 
 enum err test_replication_new(struct replication **out, struct partition_conf *partitions,
                               const struct replication_conf *conf)

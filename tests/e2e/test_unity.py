@@ -14,6 +14,7 @@ HEADERS = {"one.h": "int taken(void);\nstruct pair {\n    int a;\n};\n", "other.
 APART = {
     "functions": ("static int f(void)\n{\n    return 1;\n}\n", "__attribute__((unused)) static void f(int a)\n{\n}\n"),
     "variables": ("static int count;\n", "static int other, count;\n"),      # together they would compile, to one variable
+    "c23": ("static alignas(8) int count;\n", "[[maybe_unused]] static int count;\n"),
     "structs": ("static struct {\n    int a;\n} state;\n", "static int (*state)(void);\n"),
     "constants": ("enum { A /* first */, B };\n", "enum e {\n    C = 1, /* a, b */\n    B,\n};\n"),
     "tags": ("enum kind { A };\n", "struct kind;\n"),

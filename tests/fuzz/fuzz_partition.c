@@ -121,7 +121,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
             .count = 1, .forward_ms = 1000, .slice_size = (uint32_t)(n % 2), .replicator = &replicator}};
     struct node *node;
     CHECK(node_new(&node, &conf) == OK && node_load(node) == OK);
-    leader = (__typeof__(leader)){.shard = node_shard(node, 0), .lead = {.group_id = 1}, .now_ms = 1000};
+    leader = (typeof(leader)){.shard = node_shard(node, 0), .lead = {.group_id = 1}, .now_ms = 1000};
     partitions_on_link(leader.shard, mem_dup(&link, sizeof link));
     lead(store_new_mem());
     messages_feed(cursor_of(bytes_of(data, n)));

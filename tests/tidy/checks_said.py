@@ -18,7 +18,7 @@ NOT_SHOWN = re.compile(r"node/(import|emqx_api|app(?!/change/plan)|admin/(comman
                        r"|node/(users/device_command|admin/secrets/export_secrets|rules/admin/metrics_rules|why/why_(judge|findings|rules))\.c$"
                        r"|node/(watch/(trace|sys)\.[ch]|io/ws_upgrade\.c|rules/sql/(events|case)\.c|rules/connectors/influx_refusal\.c)$")
 # The strings in these calls, in these macros and in tables of these types are help texts, or are not for people.
-CALLS = re.compile(r"\b(LOG|log_line|CHECK|_Static_assert|json_pack|f?printf|fputs|str(case)?str|strn?cmp"
+CALLS = re.compile(r"\b(LOG|log_line|CHECK|_Static_assert|static_assert|json_pack|f?printf|fputs|str(case)?str|strn?cmp"
                    r"|exposition_\w+|API_\w+|\w*KEYS?|\w+_FIELDS|call_fail)$")
 TABLES = re.compile(r"struct (admin_module|alarm_help|api_field|api_route|api_shape|command|ctl_listing|metric|schema_key|rule_function"
                     r"|setting_section)\b[^(=]*="

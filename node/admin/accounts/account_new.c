@@ -25,7 +25,7 @@ json_t *account_user_new(const char *hash, const char *role, const char *descrip
 
 bool account_hash(char out[ACCOUNT_HASH_MAX], const char *password)
 {
-    _Static_assert(ACCOUNT_HASH_MAX >= crypto_pwhash_STRBYTES, "a hash has room");
+    static_assert(ACCOUNT_HASH_MAX >= crypto_pwhash_STRBYTES, "a hash has room");
     return crypto_pwhash_str(out, password, strlen(password), crypto_pwhash_OPSLIMIT_INTERACTIVE,
                              crypto_pwhash_MEMLIMIT_INTERACTIVE) == 0;
 }

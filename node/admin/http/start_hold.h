@@ -5,8 +5,6 @@
 /* A member that starts may still have API keys and logins that the cluster has deleted. So requests that need
  * them wait until it has heard its peers, as MQTT connections do. */
 
-#include <stdbool.h>
-
 struct api;
 struct evhttp_request;
 struct start_hold;

@@ -14,7 +14,7 @@ static char too_large_code_v4[] = "108", too_large_code_v5[] = "\"TOO_LARGE\"";
 static void too_large_put(struct evbuffer *out, const char *code)
 {
     char body[128];
-    _Static_assert(FRONT_BODY_BYTES_MAX == 2 << 20, "the message names the limit");
+    static_assert(FRONT_BODY_BYTES_MAX == 2 << 20, "the message names the limit");
     const int n =
         snprintf(body, sizeof body, "{\"code\":%s,\"message\":\"%s\"}", code, "The body has more than 2 MB.");
     evbuffer_add_printf(out, "HTTP/1.1 413 \r\nContent-Type: application/json\r\n");

@@ -7,8 +7,6 @@
  * proxy checks the login, passes the upgrade to the node's internal listener, and then copies bytes both
  * ways. The connection ends within a second of the login. Admin thread only. */
 
-#include <stdbool.h>
-
 struct api;
 struct evhttp_request;
 struct ws_proxy;

@@ -4,7 +4,6 @@
 
 /* This process's heap: its size, as the memory allocator reports it, and the return of freed memory. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct heap_info {

@@ -5,7 +5,6 @@
 /* The first k of any number of items. They gather until there are 2k, and quickselect then drops the later
  * half. That takes a few comparisons for each item, whatever k is and in whatever order the items come. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct top_k {

@@ -7,7 +7,7 @@
 #include "node/tables/legacy.h"
 #include "proto/base/check.h"
 
-_Static_assert((int)ACCOUNT_DIGEST_N == TABLE_DIGEST_N, "the engine's digests are those of the accounts");
+static_assert((int)ACCOUNT_DIGEST_N == TABLE_DIGEST_N, "the engine's digests are those of the accounts");
 
 /* ---- dashboard users, API keys, rules, connectors, actions and sources ---- */
 
@@ -104,7 +104,7 @@ void table_list_fill(struct tables_conf *conf, struct api *api, struct replica *
          .items = logins_items,
          .merge = logins_take},
     };
-    _Static_assert(sizeof all <= sizeof conf->tables, "the engine has room for all tables");
+    static_assert(sizeof all <= sizeof conf->tables, "the engine has room for all tables");
     memcpy(conf->tables, all, sizeof all);
     conf->tables_n = array_len(all);
     modules_each (m) {

@@ -4,8 +4,6 @@
 
 /* The dry run of a command of `covey ctl`, and its question at a terminal. */
 
-#include <stdbool.h>
-
 struct config;
 struct ctl_line;
 

@@ -5,8 +5,6 @@
 /* `covey ctl dead_letters show`. A node answers with one piece of the payload at a time, so the command line
  * puts the letter together. A terminal gets text, and a pipe one line of JSON. */
 
-#include <stdbool.h>
-
 struct arguments;
 struct config;
 

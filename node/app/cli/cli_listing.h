@@ -5,8 +5,6 @@
 /* The listings of `covey ctl` for all nodes, as a table or as JSON. Without an option, and into a pipe, a
  * listing is the node's own text, which scripts parse. */
 
-#include <stdbool.h>
-
 struct config;
 struct ctl_line;
 

@@ -5,8 +5,6 @@
 /* The part of `covey cluster init` that makes the node's own listeners, bridges and histories cluster
  * settings. */
 
-#include <stdbool.h>
-
 struct config;
 
 enum share_choice {

@@ -5,7 +5,6 @@
 /* The help of `covey ctl` at a terminal: the subjects on one screen, and the commands of one of them on
  * request. It needs no node. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct command;

@@ -5,8 +5,6 @@
 /* `covey ctl health`, `covey ctl nodes` and `covey ctl cluster status` at a terminal: a verdict, and each
  * problem once, with its nodes and its remedy. The last two commands also have a row for each node. */
 
-#include <stdbool.h>
-
 struct config;
 
 /* Returns false, having printed nothing, if the node does not tell: it may be

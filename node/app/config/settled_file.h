@@ -7,8 +7,6 @@
 
 #include "node/app/config/config_report.h"
 
-#include <stdbool.h>
-
 struct settled_file {
     char *text; /* from malloc(), also after an error; NULL: there is no file */
     size_t n;

@@ -5,7 +5,6 @@
 /* How a client has logged in, as far as a review needs to know it (review.h). It has no password. Sessions
  * store it, and tunnels carry it. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* These numbers are stored. */

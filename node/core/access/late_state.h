@@ -4,7 +4,6 @@
 
 /* A packet that waits to be allowed, see late.h. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct conn;

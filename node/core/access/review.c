@@ -22,7 +22,7 @@ static void question_of_conn(struct review *r, const struct conn *c)
     r->cert_name = x->identity ? x->identity->cert_name : bytes_of(NULL, 0);
     r->login_name = bytes_str(x->login_name);
     r->listener = c->settings->listener ? c->settings->listener : "";
-    _Static_assert(sizeof r->address >= sizeof c->peer.address, "the address fits");
+    static_assert(sizeof r->address >= sizeof c->peer.address, "the address fits");
     memcpy(r->address, c->peer.address, sizeof c->peer.address);
 }
 

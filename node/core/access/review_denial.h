@@ -5,8 +5,6 @@
 /* A PUBLISH or SUBSCRIBE that the ACL would deny waits until the client's rows have been read again (late.h).
  * So a new row holds at its first use. A client that is denied all the time waits only now and then. */
 
-#include <stdbool.h>
-
 struct conn;
 struct match;
 struct own_rights;

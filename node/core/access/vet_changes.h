@@ -2,7 +2,6 @@
 #ifndef COVEY_CORE_ACCESS_VET_CHANGES_H
 #define COVEY_CORE_ACCESS_VET_CHANGES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* What a shard learns from vet_ops at each tick. The first two fields count changes. */

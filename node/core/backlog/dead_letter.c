@@ -24,7 +24,7 @@
 
 enum { LOSS_ALARM_MS = 3600 * 1000 };
 
-_Static_assert(C_LOST_NOT_TAKEN - C_LOST_LEN + 1 == LETTER_KEPT, "a counter for each loss, in their order");
+static_assert(C_LOST_NOT_TAKEN - C_LOST_LEN + 1 == LETTER_KEPT, "a counter for each loss, in their order");
 
 static const char *const failure_names[] = {
     [JOB_TIMED_OUT] = "ack_timeout", [JOB_WORKER_LOST] = "worker_lost", [JOB_WAS_REJECTED] = "rejected"};

@@ -9,8 +9,7 @@
 
 enum { RATE_PERIOD_MS = 5000 };
 
-_Static_assert(C_JOBS_DROPPED - C_JOBS_ACKNOWLEDGED + 1 == JOB_ENDS,
-               "a counter for each end, in their order");
+static_assert(C_JOBS_DROPPED - C_JOBS_ACKNOWLEDGED + 1 == JOB_ENDS, "a counter for each end, in their order");
 
 uint64_t jobs_count(const struct group_backlog *b)
 {

@@ -9,7 +9,6 @@
  *
  * The number has the low bits of the job's number in the backlog. Earlier releases keep only the hops. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define TICKET_MARK     (3ull << 62)

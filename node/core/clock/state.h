@@ -4,7 +4,6 @@
 
 /* What a node and its shards keep about time. docs/internals/time.md has the design. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* What a start of the node has concluded from its store and its machine. "Ahead" is of the own time. */

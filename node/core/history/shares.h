@@ -5,7 +5,6 @@
 /* Shares space among histories, or among the tenants of one: the largest gives way first. The functions are
  * pure, so shards that know the same sizes come to the same result. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Returns the size to which the largest have to shrink so that all fit into `bytes`. If they fit already,

@@ -206,7 +206,7 @@ static struct message_routes announcement_of(const struct partition *p, const st
                                    .routes = buffer_bytes(routes)};
 }
 
-static void routes_send(struct partition *p, uint32_t peer, __typeof__(message_routes_put) *put,
+static void routes_send(struct partition *p, uint32_t peer, typeof(message_routes_put) *put,
                         const struct buffer *routes)
 {
     const struct endpoint to = follower_endpoint(p, peer);

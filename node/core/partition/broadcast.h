@@ -15,7 +15,6 @@
 
 #include "proto/base/err.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define BROADCAST_PREFIX "broadcast/"

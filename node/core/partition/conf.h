@@ -8,7 +8,6 @@
  *
  * Shards talk to each other in frames (MAIL_FRAME). */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/core/partition/key.h"

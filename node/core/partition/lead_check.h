@@ -6,8 +6,6 @@
  * may have connected again at its successor. A retained will and a disconnect event take effect without a
  * commit. So such a leader ends no connection, and publishes no will, before it has committed once more. */
 
-#include <stdbool.h>
-
 struct partition;
 
 /* Returns true if the leader has committed since its last stall or change of links. */

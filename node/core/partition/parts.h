@@ -4,7 +4,6 @@
 
 /* A partition that the shard leads, and the parts of it that its sessions use. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct partition;

@@ -6,8 +6,6 @@
  * (decision 2). A queue in memory leaves that id out. Any other queue waits for a few seconds, and then the
  * connection ends, so that the client gets the message again. */
 
-#include <stdbool.h>
-
 struct session;
 
 /* A connected session has a message to send, and sendq_lacks_id(). True: the id is left out. */

@@ -6,7 +6,6 @@
 
 #include "proto/base/log.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Where the messages of a queue take space. */

@@ -8,7 +8,6 @@
 #include "node/kit/ptrtab.h"
 #include "proto/base/list.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct replays {

@@ -9,7 +9,6 @@
  * changes of one topic by different shards keep their order. The shard's next batch, even an empty one, is
  * committed behind them. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct session;

@@ -13,7 +13,6 @@
  * conn.awaits_commit says that something waits. The QoS 0 messages are not in the queue: they would count for
  * its limits. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct conn;

@@ -4,8 +4,6 @@
 
 /* Reads a session's queue for an operator, also the part that is only on disk. It changes nothing. */
 
-#include <stdbool.h>
-
 struct session;
 struct slot;
 

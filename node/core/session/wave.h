@@ -14,7 +14,6 @@
  * does not, since after a crash it would not send it again for those that are left: the message is stored as
  * a handoff (handoff.h) of the shard to itself, with who has it, and goes on after the next start. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct match;

@@ -4,7 +4,6 @@
 
 /* The keys below `fleet_alarm`. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct fleet_conf {

@@ -14,7 +14,7 @@ enum {
     TABLE_HEAD_BYTES = 1 + 5 * FLEET_VIEWS,
     DEVICE_WORDS = sizeof(struct known_device) / sizeof(uint32_t),
 };
-_Static_assert(DEVICE_WORDS == 24, "another struct known_device needs another TABLE_FORMAT");
+static_assert(DEVICE_WORDS == 24, "another struct known_device needs another TABLE_FORMAT");
 
 static uint32_t greater(uint32_t a, uint32_t b)
 {

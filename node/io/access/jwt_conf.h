@@ -4,7 +4,6 @@
 
 /* How tokens are verified, for authn.h and jwks.h. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -16,9 +16,9 @@
  * which also serves the worker's sockets. */
 enum { RECEIVER_TURNS_US = 1000 };
 
-static _Thread_local bool runs_turns;
+static thread_local bool runs_turns;
 /* The mailbox of the worker whose turn this thread runs next. Other producers take that worker for awake. */
-static _Thread_local struct mailbox *next_worker;
+static thread_local struct mailbox *next_worker;
 
 /* Further workers are woken, so that they run in parallel. */
 static void worker_schedule(struct mailbox *worker)

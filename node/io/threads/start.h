@@ -3,7 +3,6 @@
 #define COVEY_IO_THREADS_START_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Starts a thread named "ROLE NUMBER", with all signals blocked. False: the system refuses it. */

@@ -5,7 +5,6 @@
 /* Until when what a listener has read of its TLS files is good: from then on clients refuse it, or it them.
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct certs;

@@ -6,8 +6,6 @@
  * file in another format, and "key values mismatch" of a chain that stands upside down. Asked only after it
  * has refused them. */
 
-#include <stdbool.h>
-
 enum pem_part { PEM_CERTIFICATE, PEM_KEY, PEM_REVOKED };
 
 struct pem_fault {

@@ -10,8 +10,6 @@
 #include "node/plugins/hooks/frame.h"
 #include "proto/base/list.h"
 
-#include <stdbool.h>
-
 struct job {
     struct list link;
     unsigned queue;

@@ -5,8 +5,6 @@
 /* The parser of an ExHook server's URL: http://HOST:PORT or https://HOST:PORT, without a user name or a
  * path. */
 
-#include <stdbool.h>
-
 struct exhook_url {
     char host[256];
     char port[8];

@@ -21,8 +21,6 @@
 #include "proto/base/buffer.h"
 #include "proto/base/bytes.h"
 
-#include <stdbool.h>
-
 enum plugin_frame {
     PLUGIN_FRAME_LOAD = 1,
     PLUGIN_FRAME_REQUEST,

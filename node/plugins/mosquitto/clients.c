@@ -11,8 +11,8 @@
 
 enum { BUCKETS = 4096 };
 static struct mosquitto *buckets[BUCKETS];
-_Thread_local const struct mosquitto *callback_client;
-_Thread_local bool callback_is_command;
+thread_local const struct mosquitto *callback_client;
+thread_local bool callback_is_command;
 
 char *text_of(struct bytes b)
 {

@@ -102,9 +102,9 @@ struct mosquitto {
 struct mosquitto *client_get(const struct plugin_client *c);
 /* The client that this thread's callback is about, if that has logged in; else NULL. Its id means only this
  * client, and not those of other tenants. */
-extern _Thread_local const struct mosquitto *callback_client;
+extern thread_local const struct mosquitto *callback_client;
 /* A $CONTROL command manages the plugin's users, which all tenants share. */
-extern _Thread_local bool callback_is_command;
+extern thread_local bool callback_is_command;
 /* Appends a client id or user name, qualified if it is that of callback_client. */
 void client_name_put(struct buffer *b, const char *name, bool is_username);
 struct mosquitto *client_find(const char *id); /* NULL: no such client */

@@ -8,7 +8,6 @@
 
 #include "node/schema/schema_check.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

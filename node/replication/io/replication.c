@@ -365,7 +365,7 @@ enum err replication_new(struct replication **out, struct partition_conf *partit
                                           .payloads = PAYLOAD_CONF_DEFAULT,
                                           .takeover_ms = conf->takeover_ms,
                                           .replicator = &r->replicator};
-    struct mailbox *mailbox = aligned_alloc(_Alignof(struct mailbox), sizeof *mailbox);
+    struct mailbox *mailbox = aligned_alloc(alignof(struct mailbox), sizeof *mailbox);
     CHECK(mailbox);
     if (mailbox_init(mailbox) != OK) {
         free(mailbox);

@@ -20,8 +20,8 @@ enum { SILENCE_S_MAX = 30 };
 enum { WORK_START = 50 * 1000 * 1000 };
 
 static const char *executable;
-static _Thread_local pid_t child; /* 0 if this thread has no process */
-static _Thread_local int child_fd;
+static thread_local pid_t child; /* 0 if this thread has no process */
+static thread_local int child_fd;
 
 void jq_client_executable_set(const char *path)
 {

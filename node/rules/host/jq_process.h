@@ -9,7 +9,6 @@
  * socket closes. It has no environment and cannot open files. A program that exceeds its CPU time ends the
  * process by SIGPROF. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

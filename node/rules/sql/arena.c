@@ -3,7 +3,6 @@
 
 #include "proto/base/mem.h"
 
-#include <stdalign.h>
 #include <stdlib.h>
 
 enum { CHUNK_BYTES = 16 * 1024 };

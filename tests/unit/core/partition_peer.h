@@ -188,7 +188,7 @@ static inline int setup(void **state)
     static const struct replicator replicator = {.submit = on_submit};
     const struct peer_link link = {.peer = PEER, .state = PEER_LINK_UP, .member = 1, .generation = 1};
     (void)state;
-    t = (__typeof__(t)){.b = broker_new(), .rows = store_new_mem()};
+    t = (typeof(t)){.b = broker_new(), .rows = store_new_mem()};
     t.b->conf.is_clustered = true;
     t.b->conf.partitions = (struct partition_conf){
         .count = 2, .barrier_ms = BARRIER_MS, .forward_ms = FORWARD_MS, .replicator = &replicator};

@@ -115,7 +115,7 @@ static int setup(void **state)
 {
     static const struct replicator replicator = {.submit = on_submit};
     (void)state;
-    t = (__typeof__(t)){.b = broker_new(), .rows = store_new_mem()};
+    t = (typeof(t)){.b = broker_new(), .rows = store_new_mem()};
     t.b->settings.delayed_available = true;
     t.b->conf.is_clustered = true;
     t.b->conf.partitions = (struct partition_conf){

@@ -12,7 +12,7 @@ static int two_shards_setup(void **state)
     static const struct replicator replicator = {.submit = on_submit};
     const struct peer_link link = {.peer = PEER, .state = PEER_LINK_UP, .member = 1, .generation = 1};
     (void)state;
-    t = (__typeof__(t)){.b = broker_with_two_shards()};
+    t = (typeof(t)){.b = broker_with_two_shards()};
     t.b->conf.is_clustered = true;
     t.b->conf.partitions = (struct partition_conf){.count = 1, .replicator = &replicator};
     node_free(t.b->node);

@@ -8,8 +8,6 @@
 #include "node/kit/slotmap.h"
 #include "proto/base/hash.h"
 
-#include <stdbool.h>
-
 enum { OBJECTS = 200 };
 
 static void each_pointer_keeps_its_index(void **state)

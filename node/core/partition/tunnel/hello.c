@@ -248,7 +248,7 @@ static bool settings_read(struct settings *set, const Covey__Tunnel__Listener *m
 #define X(field)           \
     if (at == m->n_values) \
         return false;      \
-    set->field = (__typeof__(set->field))m->values[at++];
+    set->field = (typeof(set->field))m->values[at++];
     LISTENER_VALUES(X)
 #undef X
     return set->keep_alive_percent > 0 && set->qos_max <= 2;

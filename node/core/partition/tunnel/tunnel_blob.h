@@ -6,8 +6,6 @@
  * blob for the partition's own queues, to which no stream leads, and with QoS 2 as a draft for the outbox
  * (stream/outbox.h). Both are found by their content. If one is missing, the payload is stored whole. */
 
-#include <stdbool.h>
-
 struct message_judged;
 struct tunnel;
 struct tunnel_blob;
