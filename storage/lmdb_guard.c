@@ -82,7 +82,10 @@ static void on_fault(int sig, siginfo_t *info, void *context)
 void lmdb_guard_install(void)
 {
     for (int i = 0; i < SIGNALS; i++) {
-        struct sigaction now, ours = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO | SA_ONSTACK};
+        /* SIGSEGV may be a stack overflow, so it needs the alternate stack if a thread has one. The blocks
+         * that the handler of SIGBUS reads would overflow that small stack. */
+        const int stack = signals[i] == SIGSEGV ? SA_ONSTACK : 0;
+        struct sigaction now, ours = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO | stack};
         sigemptyset(&ours.sa_mask);
         sigaction(signals[i], NULL, &now);
         if ((now.sa_flags & SA_SIGINFO) && now.sa_sigaction == on_fault)
