@@ -2,9 +2,8 @@
 // Gathers the files dashboard.json below node/, in which modules bring their texts. src/env.d.ts has their form.
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 
-const DASHBOARD = join(fileURLToPath(import.meta.url), "../..");
+const DASHBOARD = join(import.meta.dirname, "..");
 
 const foldersBelow = (folder) => readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isDirectory())
   .map(({ name }) => join(folder, name)).filter((path) => path !== DASHBOARD).sort().flatMap((path) => [path, ...foldersBelow(path)]);
@@ -16,7 +15,7 @@ export const moduleTexts = (member) => Object.assign({}, ...textFiles().map((fil
   try {
     return JSON.parse(readFileSync(file, "utf8"))[member];
   } catch (error) {
-    throw new Error(`${file}: ${error.message}`);
+    throw new Error(`${file}: ${error.message}`, { cause: error });
   }
 }));
 
