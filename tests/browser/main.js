@@ -71,6 +71,7 @@ if (isMock) {
   await test("pauses", () => command("node", "--test", "test/pauses.test.js"));
   await test("alarm_rows", () => command("node", "--test", "test/alarm_rows.test.js"));
   await test("manual_links", () => command("node", "--test", "test/manual.test.js"));
+  await test("check_node", () => command("node", "--test", "test/check_node.test.js"));
 }
 const isBuilt = !isMock || env.DASHBOARD_DIST || (await test("build", () => command("node", "scripts/bundle.js"), true));
 

@@ -1,22 +1,29 @@
 # The dashboard and the manual as a C file: installed with npm, built with esbuild, written as a table of compressed files.
-# It needs npm and, the first time, its registry; without npm the program is built without both.
-set(COVEY_DASHBOARD AUTO CACHE STRING "build the dashboard into the program: ON, OFF, AUTO: when npm is there, or the path \
-of a static_files.c that scripts/build has written elsewhere")
+# It needs Node.js 26, npm and, the first time, its registry; without Node.js 26 or npm the program is built without both.
+set(COVEY_DASHBOARD AUTO CACHE STRING "build the dashboard into the program: ON, OFF, AUTO: when Node.js 26 and npm are \
+there, or the path of a static_files.c that scripts/build has written elsewhere")
 find_program(COVEY_NPM npm)
 find_program(COVEY_NODE NAMES node nodejs)
+execute_process(COMMAND ${CMAKE_CURRENT_LIST_DIR}/scripts/check-node ${COVEY_NODE}
+  RESULT_VARIABLE node_status ERROR_VARIABLE node_problem ERROR_STRIP_TRAILING_WHITESPACE)
 if(IS_ABSOLUTE "${COVEY_DASHBOARD}")
   set(with_dashboard OFF)
 elseif(COVEY_DASHBOARD STREQUAL "AUTO")
-  if(COVEY_NPM AND COVEY_NODE)
-    set(with_dashboard ON)
-  else()
+  if(NOT (COVEY_NPM AND COVEY_NODE))
     set(with_dashboard OFF)
     message(STATUS "npm is not there: the dashboard is left out")
+  elseif(NOT node_status EQUAL 0)
+    set(with_dashboard OFF)
+    message(STATUS "${node_problem} The dashboard is left out.")
+  else()
+    set(with_dashboard ON)
   endif()
 else()
   set(with_dashboard ${COVEY_DASHBOARD})
   if(with_dashboard AND NOT (COVEY_NPM AND COVEY_NODE))
     message(FATAL_ERROR "COVEY_DASHBOARD=ON needs npm and node")
+  elseif(with_dashboard AND NOT node_status EQUAL 0)
+    message(FATAL_ERROR "${node_problem} To build without it: -DCOVEY_DASHBOARD=OFF")
   endif()
 endif()
 
