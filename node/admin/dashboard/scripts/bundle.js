@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // node scripts/bundle.js [DIST]: bundles the dashboard with esbuild into the folder DIST (default: dist).
 import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join, relative } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { licenses } from "./licenses.js";
@@ -10,7 +9,7 @@ import { manualFiles } from "./manual.js";
 import { modulesPlugin } from "./modules.js";
 import { compileComponent } from "./vue.js";
 
-const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
+const ROOT = join(import.meta.dirname, "..");
 const SCRIPT = "src/main.ts";
 const STYLE = "src/style/index.css";
 // A visitor first sees the login, and then the overview.
@@ -100,7 +99,7 @@ function checkFirstView(files, metafile) {
   if (bytes > FIRST_VIEW_BYTES_MAX) throw new Error("the first view is too large: move something into a route of its own");
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (import.meta.main) {
   const dist = process.argv[2] ?? "dist";
   const result = await build(options(true));
   const files = siteFiles(result);

@@ -2,12 +2,11 @@
 // The manual that a node serves: pages of docs/ as the articles of one HTML file, whose style sheet shows the one that the
 // address names. See docs/internals/decisions/0166-manual-in-the-dashboard.md.
 import { readFileSync, readdirSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join, relative } from "node:path";
 import { buildSync } from "esbuild";
 import { escapeHtml, render } from "./markdown.js";
 
-const DASHBOARD = join(dirname(fileURLToPath(import.meta.url)), "..");
+const DASHBOARD = join(import.meta.dirname, "..");
 const REPOSITORY = join(DASHBOARD, "../../..");
 const CONTENTS = "docs/README.md";
 const FOLDERS = ["docs/guide", "docs/operations"];

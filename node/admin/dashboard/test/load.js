@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Imports a module of src/lib that needs no browser.
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { build } from "esbuild";
 import { modulesPlugin } from "../scripts/modules.js";
 
-const root = join(dirname(fileURLToPath(import.meta.url)), "..");
+const root = join(import.meta.dirname, "..");
 
 export async function load(file) {
   const built = await build({ entryPoints: [join(root, "src", "lib", file)], bundle: true, format: "esm", write: false, plugins: [modulesPlugin] });

@@ -2,11 +2,10 @@
 // Rules, connectors and actions of the mock server. What needs the language of rules is answered by the program itself, COVEY_BIN.
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import mqtt from "mqtt";
 
-const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", "..");
+const ROOT = join(import.meta.dirname, "..", "..", "..", "..");
 const program = () => process.env.COVEY_BIN ?? ["release", "dev", "asan"].map((b) => join(ROOT, "build", b, "covey")).find(existsSync);
 const wrong = (message) => [400, { code: "BAD_REQUEST", message }];
 const missing = [404, { code: "NOT_FOUND", message: "Not found." }];
