@@ -46,7 +46,7 @@ async function dataCheck() {
   same([...new Set(robot.payloads)].join(), "lift,turn,drop", "the queued messages");
   await robot.endAsync(true);
   const reader = await connect(`mqtt://127.0.0.1:${env.TRIO_PORT}`);
-  await until(() => reader.subscribeAsync({ "state/#": { qos: 1 }, resubscribe: true }).then(() => reader.payloads.includes("shut")), "the retained message arrives");
+  await until(() => reader.subscribeAsync("state/#", { qos: 1 }).then(() => reader.payloads.includes("shut")), "the retained message arrives");
   await reader.endAsync();
 }
 
