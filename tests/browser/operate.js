@@ -222,8 +222,14 @@ export function operate({ browser, url }) {
       await page.getByTestId("subscribe").click();
       await page.getByTestId("subscribed").waitFor();
       const device = await connect("talker");
+      const redraws = await page.getByTestId("received").locator("h2 .aside").evaluateHandle((total) => {
+        const seen = { count: 0 };
+        new MutationObserver(() => seen.count++).observe(total, { subtree: true, childList: true, characterData: true });
+        return seen;
+      });
       for (let i = 0; i < 510; i++) device.publish("private/a", `\u202e${i}`);
       await page.getByTestId("received").locator("h2").getByText("510").waitFor();
+      check((await redraws.jsonValue()).count < 510, "the table is drawn again for each message of a burst");
       await page.getByTestId("received").getByText("\\u{202e}509").waitFor();
       const received = page.getByTestId("received");
       await received.getByTestId("pause").click();

@@ -84,15 +84,25 @@ export function makeSocket(hear?: (topic: string, payload: Uint8Array, packet: {
   const subscriptions = shallowReactive<SubscribeOptions[]>([]);
   const sent = shallowReactive<Line[]>([]);
   const received = shallowReactive<Line[]>([]);
+  const waiting: { list: Line[]; line: Line }[] = [];
   let client: MqttClient | undefined;
 
+  // MQTT.js delivers each message in a microtask of its own, and Vue would draw the table after each. So lines wait for a timer.
   function add(list: Line[], line: Omit<Line, "n" | "at">) {
-    list.unshift({ ...line, n: ++state.n, at: new Date() });
-    totals[list === sent ? "sent" : "received"]++;
-    if (list.length > ROWS_MAX) list.length = ROWS_MAX;
+    if (!waiting.length) setTimeout(showWaiting);
+    waiting.push({ list, line: { ...line, n: ++state.n, at: new Date() } });
+  }
+
+  function showWaiting() {
+    for (const { list, line } of waiting.splice(0)) {
+      list.unshift(line);
+      totals[list === sent ? "sent" : "received"]++;
+      if (list.length > ROWS_MAX) list.length = ROWS_MAX;
+    }
   }
 
   function clear(table: "sent" | "received") {
+    showWaiting();
     ({ sent, received })[table].length = totals[table] = 0;
   }
 
