@@ -13,8 +13,8 @@ static const char policy[] = "default-src 'self'; connect-src 'self' ws: wss:; o
                              "base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
 static const char left_out[] = "<!doctype html><title>Covey</title><h1>Covey is running</h1>"
-                               "<p>The dashboard was left out of this program: there was no npm when it was "
-                               "built. <code>covey ctl status</code> tells how the node is.</p>\n";
+                               "<p>The dashboard was left out of this program: its build lacked Node.js 26 "
+                               "or npm. <code>covey ctl status</code> tells how the node is.</p>\n";
 
 static const struct static_file *file_find(const char *path)
 {
