@@ -449,8 +449,9 @@ bool message_decode(struct shard_message *m)
                           cursor_of(bytes_of(head + MESSAGE_HEAD_BYTES, m->encoded.n - MESSAGE_HEAD_BYTES))};
     switch ((unsigned)m->kind) {
         SHARD_MESSAGES(DECODE_CASE)
+    default:
+        return false;
     }
-    return false;
 }
 
 bool shard_frame_is_whole(struct bytes body)

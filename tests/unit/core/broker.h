@@ -198,8 +198,7 @@ static inline void client_out_fit(struct client *c, size_t more)
     if (c->n + more <= c->out_bytes)
         return;
     c->out_bytes = 2 * (c->n + more);
-    c->out = realloc(c->out, c->out_bytes);
-    assert_non_null(c->out);
+    c->out = mem_realloc(c->out, c->out_bytes);
 }
 
 /* Adds what the client may see; what the broker holds back is not seen. */

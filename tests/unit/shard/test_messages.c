@@ -26,6 +26,8 @@ static void put_again(struct buffer *out, const struct shard_message *m)
 {
     switch ((unsigned)m->kind) {
         SHARD_MESSAGES(PUT_CASE)
+    default:
+        fail();
     }
 }
 
