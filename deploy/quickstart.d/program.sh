@@ -56,6 +56,7 @@ with_progress() { # COMMAND...
 logged() { "$@" >>"$log" 2>&1; }
 
 packages() { "$root/deploy/packages/install" --log "$log" "$@"; }
+with_compiler() { "$root/deploy/packages/toolchain" --only cc,cmake "$@"; }
 
 build_run() { # COMMAND...
     local since=$SECONDS
@@ -66,7 +67,7 @@ build_run() { # COMMAND...
 # A single node needs no libraft.
 raft_build() {
     say "Building libraft from its source: this system has no suitable package."
-    with_progress logged "$root/deploy/packages/raft-source" "$raft" && return
+    with_progress logged with_compiler "$root/deploy/packages/raft-source" "$raft" && return
     tail -n 2 "$log" | sed 's/^/  /'
     [ -z "$is_cluster" ] || fail "A cluster needs libraft. All of the output is in $log"
     say "Without libraft this covey runs as a single node only. See $log"
@@ -78,12 +79,13 @@ is_built() {
 native_provide() {
     local has_raft=''
     [ ! -e "$raft/lib/libraft.a" ] || has_raft=yes
+    is_built || with_compiler true # before anything is installed
     if has_apt; then
         with_progress packages build features try
         [ -n "$has_raft" ] || ! with_progress logged packages --only-packages raft || has_raft=yes
     fi
     ! is_built || return 0
-    "$root/deploy/packages/check" build try
+    with_compiler "$root/deploy/packages/check" build try
     [ -n "$has_raft" ] || raft_build
     if [ -x "$covey" ]; then
         say "Building what has changed."
@@ -108,8 +110,10 @@ bundle_provide() {
     say "The libraries of this system ($glibc) are too old for Covey. So it is built in a Debian 12 of its own, and"
     say "keeps the libraries of that. What will be installed, unless it is there:"
     say "  on this system: ${names[*]}"
-    say "  in $root/build/chroot: Debian 12 with the compiler and npm, about 1.1 GB"
+    say "  in $root/build/chroot: Debian 12, about 0.7 GB"
+    say "  in $root/build/toolchain: GCC, CMake and Node.js from conda-forge, about 0.8 GB"
     [ "$(id -u)" = 0 ] || fail "That needs root. Nothing was installed."
+    "$root/deploy/packages/toolchain" --own true
     with_progress packages "${lists[@]}"
     say "Building Covey on $(nproc) cores. The first time takes several minutes."
     build_run "$root/deploy/chroot" bookworm "$(dpkg --print-architecture)" deploy/quickstart.d/bundle "$root"

@@ -13,6 +13,10 @@ import harness
 import netns
 from harness import ROOT, Case, Output
 
+# For OtherDistribution: the programs that a build needs, without Node.js.
+BUILD_TOOLS = {"cc": "echo __clang_major__ 16", "cmake": "echo cmake version 4.4.0",
+               **dict.fromkeys("ar ninja pkg-config protoc-c re2c bison openssl".split(), "")}
+
 
 class Quickstart(Case):
     @classmethod
@@ -162,17 +166,19 @@ class OtherDistribution(Case):
     """A machine without apt, and a program that only pretends to be built."""
 
     def quickstart(self, programs: dict[str, str], *options: str, **env: str) -> subprocess.CompletedProcess[str]:
-        """Runs it with nothing in PATH but basic tools and these shell scripts."""
+        return self.script("quickstart", programs, *options, **env)
+
+    def script(self, path: str, programs: dict[str, str], *options: str, **env: str) -> subprocess.CompletedProcess[str]:
+        """Runs a script of deploy with nothing in PATH but basic tools and these shell scripts."""
         clone, tools = harness.scratch(), harness.scratch()
         shutil.copytree(f"{ROOT}/deploy", f"{clone}/deploy")
-        shutil.copy(f"{ROOT}/CMakeLists.txt", clone)
-        for name in "bash cat dirname grep mkdir mktemp nproc rm sed sort tail tr".split():
+        for name in "bash cat dirname grep mkdir mktemp nproc rm sed sort tail tr true".split():
             os.symlink(shutil.which(name), f"{tools}/{name}")
         for name, text in programs.items():
             with open(f"{tools}/{name}", "w", encoding="ascii") as file:
                 file.write(f"#!/bin/sh\n{text}\n")
             os.chmod(f"{tools}/{name}", 0o755)
-        return subprocess.run([f"{clone}/deploy/quickstart", *options], env={"PATH": tools, **env}, capture_output=True, text=True,
+        return subprocess.run([f"{clone}/deploy/{path}", *options], env={"PATH": tools, **env}, capture_output=True, text=True,
                               timeout=60, check=False)
 
     def test_an_unsupported_system_is_named_before_anything_is_installed(self) -> None:
@@ -193,22 +199,34 @@ class OtherDistribution(Case):
         self.assertRegex(done.stdout, r"(?s)glibc 2\.35.*on this system: mmdebstrap .* mosquitto-clients\n  in \S+/build/chroot: Debian 12")
         self.assertEqual((done.returncode, done.stderr), (1, "That needs root. Nothing was installed.\n"))
 
-    def test_all_that_is_missing_is_named_before_the_build(self) -> None:
-        done = self.quickstart({"cmake": "echo cmake version 3.22.1", "ninja": ""})
+    def test_old_build_tools_are_named_before_anything_is_installed(self) -> None:
+        done = self.quickstart({"cc": "echo __clang_major__ 12", "cmake": "echo cmake version 3.25.1", "apt-get": "exit 1", "dpkg-query": "exit 1"})
         self.assertEqual((done.returncode, done.stdout), (1, ""))
-        for text in ("cc (Debian's package: gcc)", "bison", "openssl", "cmake 3.25 or later; this is 3.22.1"):
+        self.assertRegex(done.stderr, r"^Covey is built with.*\n  GCC 16.*cc is GCC 12\n  CMake 4.4.*3.25.1\n.*micromamba.*\n$")
+
+    def test_all_that_is_missing_is_named_before_the_build(self) -> None:
+        done = self.quickstart({name: BUILD_TOOLS[name] for name in ("cc", "cmake", "ninja")})
+        self.assertEqual((done.returncode, done.stdout), (1, ""))
+        for text in ("ar (Debian's package: binutils)", "bison", "openssl"):
             self.assertIn(text, done.stderr)
         self.assertNotIn("ninja", done.stderr)
 
     def test_a_dashboard_that_cannot_be_built_is_named(self) -> None:
-        cmake = """echo cmake version 4.0.0
+        cmake = """echo cmake version 4.4.0
             [ "$1" != --preset ] || { mkdir -p build/release; echo "$4" | sed "s/-D//; s/=/:STRING=/" >build/release/CMakeCache.txt; }"""
-        done = self.quickstart({"cmake": cmake, **dict.fromkeys("cc ninja pkg-config protoc-c re2c bison openssl".split(), "")})
-        self.assertRegex(done.stdout, r"This covey has no dashboard.*\n  There is no npm\.\n")
+        done = self.quickstart({**BUILD_TOOLS, "cmake": cmake, "node": "echo v18.20.4", "npm": ""})
+        self.assertRegex(done.stdout, r"This covey has no dashboard.*\n.*\n +Node.js 26 with npm: node is Node.js 18.20.4\n.*micromamba")
+
+    def test_a_build_folder_forgets_a_compiler_that_is_too_old(self) -> None:
+        for version, is_kept in ((12, False), (16, True)):
+            built = harness.scratch()
+            with open(f"{built}/CMakeCache.txt", "w", encoding="utf-8") as file:
+                file.write("CMAKE_C_COMPILER:FILEPATH=earlier\n")
+            self.script("quickstart.d/compile", {**BUILD_TOOLS, "earlier": f"echo __clang_major__ {version}"}, built)
+            self.assertEqual(os.path.exists(f"{built}/CMakeCache.txt"), is_kept)
 
     def test_a_cluster_is_not_built_without_libraft(self) -> None:
-        tools = dict.fromkeys("cc ninja pkg-config protoc-c re2c bison openssl".split(), "")
-        done = self.quickstart({"cmake": "echo cmake version 4.0.0", **tools}, "--cluster")
+        done = self.quickstart(BUILD_TOOLS, "--cluster")
         self.assertEqual(done.returncode, 1)
         self.assertIn("Set DEBIAN_MIRROR", done.stdout)
         self.assertIn("A cluster needs libraft", done.stderr)
