@@ -3,7 +3,8 @@
 #   docker build -t covey -f deploy/Dockerfile .
 #
 # in the top folder of the source. Nothing in here needs BuildKit. --build-arg BASE=... takes another Debian 12, such
-# as one from a registry of your own.
+# as one from a registry of your own. The build tools come from conda-forge, by the micromamba of the image that
+# --build-arg MICROMAMBA=... names.
 #
 # The dashboard and its manual are built from npm's registry. --build-arg DASHBOARD=none leaves them out; DASHBOARD=IMAGE takes
 # /dashboard/static_files.c of an image, which node/admin/dashboard/scripts/build has written elsewhere.
@@ -11,6 +12,12 @@
 # deploy/image/build runs only the last stage, around a program that is built already.
 ARG BASE=debian:bookworm-slim
 ARG DASHBOARD=npm
+ARG MICROMAMBA=mambaorg/micromamba:2
+
+FROM ${MICROMAMBA} AS toolchain
+USER root
+COPY deploy/packages/toolchain /src/deploy/packages/
+RUN /src/deploy/packages/toolchain --own true
 
 FROM ${BASE} AS none
 RUN mkdir /dashboard
@@ -22,25 +29,26 @@ RUN mkdir /texts && cd /src && find node -name dashboard.json -exec cp --parents
 
 FROM ${BASE} AS npm
 ARG DASHBOARD
-COPY deploy/packages /src/deploy/packages
-RUN [ "${DASHBOARD}" != npm ] || /src/deploy/packages/install dashboard
+COPY --from=toolchain /src /src
 COPY --from=texts /texts /src
 COPY node/admin/dashboard /src/node/admin/dashboard
 COPY docs /src/docs
-RUN mkdir /dashboard && { [ "${DASHBOARD}" != npm ] || /src/node/admin/dashboard/scripts/build /dashboard; }
+RUN mkdir /dashboard \
+    && { [ "${DASHBOARD}" != npm ] || /src/deploy/packages/toolchain --own /src/node/admin/dashboard/scripts/build /dashboard; }
 
 FROM ${DASHBOARD} AS dashboard
 
 FROM ${BASE} AS build
+COPY --from=toolchain /src /src
 COPY deploy/packages /src/deploy/packages
-RUN /src/deploy/packages/install build features raft
+RUN /src/deploy/packages/toolchain --own /src/deploy/packages/install build features raft
 COPY . /src
 COPY --from=dashboard /dashboard /dashboard
 WORKDIR /src
 RUN file=/dashboard/static_files.c; [ -e "$file" ] || file=OFF \
-    && cmake --preset release -DCOVEY_BENCH=OFF -DCOVEY_PACKAGE=OFF -DCOVEY_DASHBOARD="$file" \
-             -DCOVEY_REQUIRE_FEATURES=ON -DCOVEY_ONE_BUILD=ON \
-    && cmake --build --preset release --target covey stamp \
+    && deploy/packages/toolchain --own cmake --preset release -DCOVEY_BENCH=OFF -DCOVEY_PACKAGE=OFF \
+           -DCOVEY_DASHBOARD="$file" -DCOVEY_REQUIRE_FEATURES=ON -DCOVEY_ONE_BUILD=ON \
+    && deploy/packages/toolchain --own cmake --build --preset release --target covey stamp \
     && strip -o /covey build/release/covey \
     && strip -o /stamp.so build/release/stamp.so
 

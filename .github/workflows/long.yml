@@ -36,6 +36,7 @@ jobs:
           fetch-depth: 0 # the tests of upgrades build earlier releases
           persist-credentials: false
       - run: rm -rf tests/long-results # the artifact has only this job's result
+      - uses: mamba-org/setup-micromamba@v2
       - run: .github/debian tests/run ${{ matrix.part }}
       - uses: actions/upload-artifact@v4
         with:

@@ -39,6 +39,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
       - run: |
           .github/release/notes "$VERSION" >>"$GITHUB_STEP_SUMMARY"
           .github/debian .github/release/build build/dist
@@ -71,6 +72,7 @@ jobs:
         with:
           name: release
           path: build/dist
+      - uses: mamba-org/setup-micromamba@v2
       - run: .github/debian tests/release/run build/dist
   install:
     name: install.sh on ${{ matrix.image }}

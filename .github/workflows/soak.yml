@@ -21,6 +21,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
       - run: >-
           .github/debian sh -ec 'tests/install-deps;
           cmake --preset ${{ matrix.preset }}; cmake --build --preset ${{ matrix.preset }} --target covey;

@@ -22,7 +22,6 @@ jobs:
           fetch-depth: 0 # the tests of upgrades build earlier releases
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.part == 'kubernetes'
       - run: .github/debian tests/run ${{ matrix.part }}
       - uses: actions/upload-artifact@v4
         if: failure()

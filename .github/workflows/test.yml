@@ -17,6 +17,7 @@ jobs:
         with:
           fetch-depth: 0 # the tests of upgrades build earlier releases
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
       - run: .github/debian tests/run
       - uses: actions/upload-artifact@v4
         if: failure()

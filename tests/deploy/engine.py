@@ -19,7 +19,7 @@ import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 CACHE = os.path.join(ROOT, "build", "deploy-test")
-BASE, IMAGE, DASHBOARD = "covey-test-base", "covey-test", "covey-test-dashboard"
+BASE, IMAGE, DASHBOARD, MICROMAMBA = "covey-test-base", "covey-test", "covey-test-dashboard", "covey-test-micromamba"
 DASHBOARD_FILE = os.path.join(ROOT, "build/release/node/admin/dashboard/static_files.c")
 UID = "10001"            # of the user in the image
 START_SECONDS_MAX = 60
@@ -124,14 +124,26 @@ class Engine:
             os.remove(f"{folder}.tar")
         return True
 
+    def _make_micromamba(self) -> None:
+        """In place of the image of micromamba's makers: the base with this machine's micromamba, and the CAs that it trusts."""
+        program = shutil.which("micromamba")
+        assert program, "there is no micromamba, with which the Dockerfile fetches its build tools"
+        with tempfile.TemporaryDirectory(prefix="micromamba-", dir=CACHE) as folder:
+            shutil.copy(program, folder)
+            shutil.copy("/etc/ssl/certs/ca-certificates.crt", folder)
+            with open(f"{folder}/Dockerfile", "w", encoding="ascii") as file:
+                file.write(f"FROM {BASE}\nCOPY micromamba /usr/bin/\nCOPY ca-certificates.crt /etc/ssl/certs/\nUSER nobody\n")
+            self.docker("build", "--tag", MICROMAMBA, folder)
+
     def build(self, tag):
         """The image around the program of the build, with what this machine can have. With COVEY_IMAGE_FROM_SOURCE, as
         docs/guide/install.md tells to build it, which compiles the program once more."""
         options = [*(["--network", "host"] if self.daemon else []), "--build-arg", f"BASE={BASE}", "-t", tag]
         if os.environ.get("COVEY_IMAGE_FROM_SOURCE"):
             self.has_dashboard = self._make_dashboard()
+            self._make_micromamba()
             return self.docker("build", *options, "--build-arg", f"DASHBOARD={DASHBOARD if self.has_dashboard else 'none'}",
-                               "-f", "deploy/Dockerfile", ".", cwd=ROOT, timeout=1500)
+                               "--build-arg", f"MICROMAMBA={MICROMAMBA}", "-f", "deploy/Dockerfile", ".", cwd=ROOT, timeout=1500)
         self.has_dashboard = os.path.exists(DASHBOARD_FILE)
         with tempfile.TemporaryDirectory(prefix="program-", dir=CACHE) as folder:
             run("strip", "-o", f"{folder}/covey", os.path.join(ROOT, "build/release/covey"))

@@ -10,7 +10,7 @@ import urllib.request
 
 import harness
 import yaml
-from engine import BASE, IMAGE, ROOT, UID, engine, health, why
+from engine import BASE, IMAGE, ROOT, UID, engine, health, run, why
 from harness import Port, until
 from mqttlib import Client
 
@@ -49,15 +49,23 @@ class TestImage(unittest.TestCase):
     def test_is_small(self):
         self.assertLess(size(IMAGE) - size(BASE), OWN_BYTES_MAX)
 
+    def test_the_program_names_no_folder_of_its_compiler(self) -> None:
+        folder = harness.scratch()
+        container = engine().docker("create", "--network", "none", IMAGE).stdout.strip()
+        self.addCleanup(engine().docker, "rm", "-fv", container)
+        for path in ("/usr/local/bin/covey", "/usr/lib/covey/plugins/stamp.so"):
+            engine().docker("cp", f"{container}:{path}", f"{folder}/file")
+            self.assertNotRegex(run("readelf", "--dynamic", f"{folder}/file").stdout, "RPATH|RUNPATH|libatomic|libgcc_s", path)
+
     def test_has_the_certificate_authorities_of_the_system(self):
         done = engine().docker("run", "--rm", "--network", "none", "--entrypoint", "cat", IMAGE, "/etc/ssl/certs/ca-certificates.crt")
         self.assertIn("BEGIN CERTIFICATE", done.stdout)
 
     def test_has_the_licence_notices(self):
-        def run(script):
+        def shell(script):
             return engine().docker("run", "--rm", "--network", "none", "--entrypoint", "sh", IMAGE, "-c", script).stdout
-        self.assertRegex(run("cat /usr/share/doc/covey/copyright"), r"(?s)libraft.*LGPL.*hiredis")
-        self.assertEqual(run("for p in $(dpkg-query -Wf '${Package} '); do [ -s /usr/share/doc/$p/copyright ] || echo $p; done"), "")
+        self.assertRegex(shell("cat /usr/share/doc/covey/copyright"), r"(?s)libraft.*LGPL.*hiredis")
+        self.assertEqual(shell("for p in $(dpkg-query -Wf '${Package} '); do [ -s /usr/share/doc/$p/copyright ] || echo $p; done"), "")
 
     def test_says_how_to_run_it(self):
         config = json.loads(engine().inspect(IMAGE, "{{json .Config}}"))

@@ -7,6 +7,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
+import yaml
 from engine import ROOT, run
 from harness import scratch
 
@@ -95,3 +96,15 @@ class TestWorkflow(unittest.TestCase):
         self.assertEqual((status, len(calls)), (1, 1))
         (self.tree / "dist/covey-1.2.3.tgz").write_text("other", encoding="ascii")
         self.assertEqual(self.publish(), (1, []))
+
+
+class TestJobs(unittest.TestCase):
+    def test_each_job_in_a_bare_debian_has_micromamba_for_its_build_tools(self) -> None:
+        found = 0
+        for path in Path(ROOT, ".github/workflows").iterdir():
+            for name, job in yaml.safe_load(path.read_text(encoding="utf-8"))["jobs"].items():
+                before, debian, _ = " ".join(step.get("uses") or step["run"] for step in job.get("steps", ())).partition(".github/debian")
+                if debian:
+                    found += 1
+                    self.assertIn("setup-micromamba", before, f"{name} of {path.name}")
+        self.assertGreater(found, 0)
