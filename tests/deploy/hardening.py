@@ -10,7 +10,7 @@ PROGRAM_SITES_MIN = 1000
 AMD64 = {"stack protector": rb"\x64[\x48\x4c]\x8b.\x25\x28\x00\x00\x00",     # mov %fs:0x28, REGISTER
          "control-flow protection": rb"\xf3\x0f\x1e\xfa"}                    # endbr64
 ARM64 = {"control-flow protection": rb"[\x3f\x5f]\x23\x03\xd5|\x5f\x24\x03\xd5"}    # paciasp, pacibsp, bti c
-AMD64_STACK_PROBE = b"\x48\x81\xec\x00\x10\x00\x00\x48\x83\x0c\x24\x00"      # sub $0x1000, %rsp; orq $0, (%rsp)
+AMD64_STACK_PROBE = b"\x48\x81\xec\x00\x10\x00\x00\x80\x0c\x24\x00"          # sub $0x1000, %rsp; orb $0, (%rsp)
 STACK_PROBES_MIN = 20
 
 
