@@ -110,7 +110,7 @@ bundle_provide() {
     say "The libraries of this system ($glibc) are too old for Covey. So it is built in a Debian 12 of its own, and"
     say "keeps the libraries of that. What will be installed, unless it is there:"
     say "  on this system: ${names[*]}"
-    say "  in $root/build/chroot: Debian 12, about 0.7 GB"
+    say "  in $root/build/chroot: Debian 12, about 0.6 GB"
     say "  in $root/build/toolchain: GCC, CMake and Node.js from conda-forge, about 0.8 GB"
     [ "$(id -u)" = 0 ] || fail "That needs root. Nothing was installed."
     "$root/deploy/packages/toolchain" --own true
