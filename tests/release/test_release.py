@@ -51,7 +51,7 @@ class TestFiles(unittest.TestCase):
         names = documented("docs/internals/releasing.md", r"^\| `(covey\S+|install\.sh|SHA256SUMS)` \|")
         self.assertEqual(set(os.listdir(RELEASE)), {name.replace("VERSION", version).replace("ARCH", arch) for name in names for arch in ARCHES})
 
-    def test_the_programs_and_plugins_are_hardened(self) -> None:
+    def test_the_programs_and_plugins_are_hardened_and_stripped(self) -> None:
         """The .rpm has the tree of the portable archive, and the image the program of the Debian package."""
         for pattern in ("covey_*_{}.deb", "covey-*-linux-{}.tar.gz", "covey-portable-*-{}.deb", "covey-portable-*-{}.tar.gz"):
             for path in (released(pattern.format(arch)) for arch in ARCHES):
@@ -60,6 +60,7 @@ class TestFiles(unittest.TestCase):
                 for name in ("bin/covey", "plugins/stamp.so"):
                     (file,) = (file for file in folder.rglob(name) if not file.is_symlink())
                     self.assertEqual(hardening.missing(str(file), is_program=name == "bin/covey"), [], f"{name} of {path}")
+                    self.assertNotIn(".symtab", run("readelf", "--sections", str(file)).stdout, f"{name} of {path}")
 
 
 class TestInstalled(unittest.TestCase):
