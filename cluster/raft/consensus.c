@@ -306,7 +306,7 @@ static bool on_append(struct consensus *c, uint64_t from, uint64_t term, const R
     const struct group_log *log = c->conf.log;
     struct raft_message m = {
         .type = RAFT_APPEND_ENTRIES,
-        .append_entries = {MESSAGE_VERSION, term, a->prev_index, a->prev_term, a->commit}};
+        .append_entries = {MESSAGE_VERSION, term, a->prev_index, a->prev_term, a->commit, nullptr, 0}};
     struct raft_append_entries *args = &m.append_entries;
     if (term == c->raft.current_term && c->raft.state == RAFT_LEADER)
         return false;
@@ -356,8 +356,9 @@ static void on_append_result(struct consensus *c, uint64_t from, uint64_t term, 
         c->conf.owner->on_log_lost(c->conf.ctx, from);
         return;
     }
-    struct raft_message m = {.type = RAFT_APPEND_ENTRIES_RESULT,
-                             .append_entries_result = {MESSAGE_VERSION, term, r->rejected, r->last_index}};
+    struct raft_message m = {
+        .type = RAFT_APPEND_ENTRIES_RESULT,
+        .append_entries_result = {MESSAGE_VERSION, term, r->rejected, r->last_index, 0, 0}};
     receive_plain(c, &m, from);
 }
 
@@ -388,8 +389,9 @@ static void on_vote_result(struct consensus *c, uint64_t from, uint64_t term, co
     /* The library reads its state as a candidate before it checks that it is one. */
     if (c->raft.state != RAFT_CANDIDATE)
         return;
-    struct raft_message m = {.type = RAFT_REQUEST_VOTE_RESULT,
-                             .request_vote_result = {MESSAGE_VERSION, term, r->is_granted, r->is_pre_vote}};
+    struct raft_message m = {
+        .type = RAFT_REQUEST_VOTE_RESULT,
+        .request_vote_result = {MESSAGE_VERSION, term, r->is_granted, r->is_pre_vote, 0, 0}};
     receive_plain(c, &m, from);
 }
 
@@ -473,9 +475,10 @@ bool consensus_install(struct consensus *c, uint64_t from, const RaftMessage *me
     if (c->raft.snapshot.installing)
         return false;
     struct raft_configuration configuration = libraft_configuration_decode(wire_bytes(p->config));
-    struct raft_message m = {.type = RAFT_INSTALL_SNAPSHOT,
-                             .install_snapshot = {MESSAGE_VERSION, message->term, p->last_index, p->last_term,
-                                                  configuration, p->config_index}};
+    struct raft_message m = {
+        .type = RAFT_INSTALL_SNAPSHOT,
+        .install_snapshot = {
+            MESSAGE_VERSION, message->term, p->last_index, p->last_term, configuration, p->config_index, {}}};
     if (!(receive_plain(c, &m, from) & RAFT_UPDATE_SNAPSHOT))
         return false; /* the library has freed the configuration */
     c->installing =

@@ -30,7 +30,7 @@ char *import_keep(struct import *i, const void *p, size_t n)
     return b->bytes;
 }
 
-static const char *keep_printed(struct import *i, const char *fmt, va_list ap)
+IMPORT_PRINTF(2, 0) static const char *keep_printed(struct import *i, const char *fmt, va_list ap)
 {
     char buf[1024];
     va_list again;

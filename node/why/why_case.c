@@ -7,7 +7,7 @@
 
 /* Reads the events of a case, and writes its verdict and findings. */
 
-static json_t *text_of(const char *fmt, va_list ap)
+[[gnu::format(printf, 1, 0)]] static json_t *text_of(const char *fmt, va_list ap)
 {
     char line[2048];
     int n = vsnprintf(line, sizeof line, fmt, ap);

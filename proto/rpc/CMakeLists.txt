@@ -12,3 +12,5 @@ covey_library(NAME proto_rpc
   DEPS proto_record proto_mqtt LIBS PkgConfig::PROTOBUFC)
 target_include_directories(proto_rpc SYSTEM PRIVATE ${CMAKE_BINARY_DIR} ${CMAKE_CURRENT_BINARY_DIR})
 set_source_files_properties(${generated} PROPERTIES COMPILE_OPTIONS "-w")
+# Unlike GCC, Clang reports the casts inside of protobuf-c's macros.
+target_compile_options(proto_rpc PRIVATE $<$<C_COMPILER_ID:Clang>:-Wno-cast-qual>)

@@ -27,3 +27,5 @@ else()
 endif()
 target_include_directories(node_plugins_exhook SYSTEM PRIVATE ${CMAKE_BINARY_DIR} ${CMAKE_CURRENT_BINARY_DIR})
 set_source_files_properties(${generated} PROPERTIES COMPILE_OPTIONS "-w")
+# Unlike GCC, Clang reports the casts inside of the macros of protobuf-c and OpenSSL.
+target_compile_options(node_plugins_exhook PRIVATE $<$<C_COMPILER_ID:Clang>:-Wno-cast-qual>)
