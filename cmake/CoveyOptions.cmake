@@ -73,16 +73,16 @@ endfunction()
 if(NOT COVEY_TESTS AND NOT COVEY_SANITIZE)
   add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-ffunction-sections>)
   add_link_options($<$<CONFIG:Release,RelWithDebInfo>:-Wl,--gc-sections>)
+  # The padding before the targets of jumps is 3 % of the code. Loops and functions stay aligned.
+  add_compile_options($<$<AND:$<CONFIG:Release,RelWithDebInfo>,$<C_COMPILER_ID:GNU>>:-fno-align-jumps>)
+  # The defaults of Debian's GCC, which other builds of GCC lack.
+  add_link_options(-Wl,--as-needed,--build-id,--hash-style=gnu)
 endif()
-# Debuggers and perf walk this library's stack by frame pointers, which take far less space than unwind tables.
-function(covey_use_frame_pointers target)
-  target_compile_options(${target} PRIVATE
-    "$<$<CONFIG:Release,RelWithDebInfo>:-fno-asynchronous-unwind-tables;-fno-omit-frame-pointer>")
-endfunction()
-# For a library that no MQTT packet passes through: an optimised build makes it small instead of fast.
+# For a library in whose own code a node spends little time: an optimised build makes it small instead of fast. Debuggers
+# and perf walk its stack by frame pointers, which take far less space than unwind tables.
 function(covey_prefer_size target)
-  covey_use_frame_pointers(${target})
-  target_compile_options(${target} PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-Os>)
+  target_compile_options(${target} PRIVATE
+    "$<$<CONFIG:Release,RelWithDebInfo>:-Os;-fno-asynchronous-unwind-tables;-fno-omit-frame-pointer>")
 endfunction()
 if(COVEY_TESTS OR COVEY_SANITIZE)
   find_program(COVEY_MOLD mold) # links some 300 tests in a quarter of the time

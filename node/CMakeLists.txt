@@ -46,7 +46,7 @@ endforeach()
 # These spend their time in system calls and in other libraries.
 foreach(library auth auth_dialect bridge plugins_exhook plugins_mosquitto rules_connectors rules_host)
   if(TARGET node_${library})
-    covey_use_frame_pointers(node_${library})
+    covey_prefer_size(node_${library})
   endif()
 endforeach()
 
