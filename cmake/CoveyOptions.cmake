@@ -28,6 +28,8 @@ if(COVEY_IMAGE)
 endif()
 add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith
   -Wcast-qual -Wwrite-strings -Wvla -Wundef -Wformat=2 -fno-common -fno-strict-aliasing)
+# Otherwise GCC clears only the first member of a union for {0}. The code of protobuf-c relies on more, and so may ours.
+add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=unions>)
 option(COVEY_WERROR "treat warnings as errors" OFF)
 if(COVEY_WERROR)
   add_compile_options(-Werror)
