@@ -33,6 +33,7 @@ KNOWN = set(cache.read(CACHE))
 PROGRAM = "clang-tidy-22"
 VERSION = subprocess.run([PROGRAM, "--version"], capture_output=True, check=True).stdout
 GCC_OPTIONS_IGNORED = ["--extra-arg=-Qunused-arguments", "--extra-arg=-Wno-error"]      # the commands of the build are those of gcc
+UNKNOWN_TO_CLANG = " -fzero-init-padding-bits=unions"
 WITHOUT_ANALYZER = "--checks=-clang-analyzer-*"     # the path analyzer takes nearly all of the time
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # the analyzer's graph is large, and read at random
 Entry = dict[str, str]      # of a compilation database
@@ -130,7 +131,8 @@ def main():
     groups = [[entry] for entry in entries] if not args.without_analyzer else batches(entries)   # the analyzer skips included sources
     together = [batch_entry(group) if len(group) > 1 else None for group in groups]
     with open(os.path.join(BATCHES, "compile_commands.json"), "w", encoding="utf-8") as file:
-        json.dump([{key: e[key] for key in ("file", "directory", "command")} for e in entries + together if e], file)
+        json.dump([{"file": e["file"], "directory": e["directory"], "command": e["command"].replace(UNKNOWN_TO_CLANG, "")}
+                   for e in entries + together if e], file)
     passed = failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count() or 1) as pool:
         results = pool.map(lambda group, batch: lint_group(group, batch, args.without_analyzer, exempt), groups, together)
