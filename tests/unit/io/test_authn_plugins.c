@@ -62,7 +62,7 @@ static struct authn *authn_started(void)
 
 static enum vet_verdict login_ask(struct authn *a)
 {
-    static const struct settings listener = {.listener = "tcp:default", .vet = {1, {VET_PLUGINS}}};
+    static const struct settings listener = {.listener = "tcp:default", .vet = {1, {VET_PLUGINS}, false}};
     uint32_t *is_gone;
     return authn_ops(a)->ask(a, &(struct vet_ask){.settings = &listener}, &(struct vet_answer){0}, &is_gone);
 }
