@@ -11,6 +11,7 @@ from pathlib import Path
 
 from engine import ROOT, run
 from harness import scratch
+from programs import LAST_RELEASE
 
 NEW = {"cc": "echo __clang_major__ 16", "cmake": "echo cmake version 4.10.0", "node": "echo v26.1.0", "npm": ""}
 OLD = {"cc": "echo __clang_major__ 12", "cmake": "echo cmake version 3.25.1", "node": "echo v18.20.4", "npm": ""}
@@ -74,6 +75,15 @@ class TestToolchain(unittest.TestCase):
     def test_a_new_compiler_beside_an_old_cc_is_taken(self) -> None:
         for name, text in (("gcc", NEW["cc"]), ("gcc-16", NEW["cc"]), ("clang-22", "echo 22 4")):
             self.assertEqual(self.toolchain({**OLD, name: text}, "--only", "cc", "sh", "-c", "echo $CC").stdout, f"{name}\n")
+
+    def test_a_fetched_gcc_stays_when_a_clang_is_installed(self) -> None:
+        self.toolchain({**OLD, "micromamba": MICROMAMBA}, "true")
+        self.assertEqual(self.toolchain({**OLD, "clang-22": "echo 22 4"}, "sh", "-c", "${CC:-cc}").stdout, "conda --sysroot=/\n")
+
+    def test_the_lists_of_the_last_release_are_still_there(self) -> None:
+        released = run("git", "-C", ROOT, "ls-tree", "--name-only", f"{LAST_RELEASE}:deploy/packages").stdout.split()
+        self.assertIn("dashboard.txt", released)
+        self.assertEqual(set(released) - set(os.listdir(f"{ROOT}/deploy/packages")), set())
 
     def test_the_compiler_that_cc_names_is_never_replaced(self) -> None:
         done = self.toolchain({**NEW, "mine": OLD["cc"], "micromamba": MICROMAMBA}, "true", CC="mine -m64")
