@@ -386,6 +386,16 @@ def script_path(name):
     return os.path.join(HERE, SCRIPT_PATH.get(name, f"{name}/run"))
 
 
+def prepare_machine(is_quick: bool) -> bool:
+    """Gives this process the build tools, and installs the missing packages. Both scripts say why they fail."""
+    toolchain = [os.path.join(ROOT, "deploy", "packages", "toolchain"), *["--only", "cc,cmake"] * is_quick]
+    tools = subprocess.run([*toolchain, "env", "-0"], stdout=subprocess.PIPE, check=False)
+    if tools.returncode:
+        return False
+    os.environb.update(entry.split(b"=", 1) for entry in tools.stdout.split(b"\0") if entry.startswith((b"PATH=", b"CC=")))
+    return subprocess.run([os.path.join(HERE, "install-deps"), *["quick"] * is_quick], check=False).returncode == 0
+
+
 def declared_kinds():
     """The kinds of C tests that the CMake files name, read without a build."""
     for path in glob.glob(os.path.join(HERE, "*", "CMakeLists.txt")):
@@ -458,8 +468,7 @@ def main():
     runner = Runner(args)
     if args.status or args.matrix:
         return runner.long.print_status() if args.status else runner.long.print_matrix()
-    is_quick = args.parts in (["quick"], ["smoke"])
-    if subprocess.run([os.path.join(HERE, "install-deps"), *(["quick"] if is_quick else [])], check=False).returncode:
+    if not prepare_machine(is_quick=args.parts in (["quick"], ["smoke"])):
         return 1
     try:
         os.makedirs(LOGS, exist_ok=True)

@@ -24,6 +24,7 @@ SCRIPTS = {
     **{os.path.relpath(runner.script_path(name), runner.ROOT): 'eval "$IN_PART"; echo 1 passed, 0 failed'
        for name in {**runner.SCRIPTS, **runner.MORE_SCRIPTS}},
     "tests/install-deps": "",
+    "deploy/packages/toolchain": 'eval "$IN_TOOLCHAIN"; exec "$@"',
     "bin/cmake": 'eval "$IN_BUILD"',
     "bin/ctest": """for word; do case $word in *.xml) echo '<testcase status="run"/>' >"$word";; esac; done""",
     "bin/id": "echo 1000",      # deploy/release stops before it makes anything
@@ -115,6 +116,12 @@ class LongRun(unittest.TestCase):
         self.sh("IN_PART='echo 0 passed, 0 failed, 9 skipped; exit' tests/run image")
         self.sh("IN_BUILD=false tests/run models edges", 1)
         self.assertIn("\n0 of ", self.sh("tests/run long --status", 3))
+
+    def test_builds_and_parts_get_the_tools_that_were_fetched(self) -> None:
+        check = 'test "$CC ${PATH%%:*}" = "gcc-16 /fetched" || exit 1'
+        self.sh(f"IN_TOOLCHAIN='export CC=gcc-16 PATH=/fetched:$PATH' IN_BUILD='{check}' IN_PART='{check}' tests/run kills")
+        self.assertEqual(self.started("IN_TOOLCHAIN='exit 1' tests/run kills", 1), set())
+        self.sh("IN_TOOLCHAIN='exit 1' tests/run long --status", 3)
 
     def test_wrong_options_are_refused(self) -> None:
         for options, error in (("--resume", "only with long"), ("long --minutes 0", "above 0"), ("long --resume -k a", "none are stored with -k")):
