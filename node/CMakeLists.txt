@@ -37,14 +37,13 @@ foreach(list ${lists})
   endif()
 endforeach()
 add_subdirectory(app)
-foreach(library admin admin_api admin_backlog admin_cost admin_modules admin_nodes admin_settings admin_snapshot app
+set(seldom_run admin admin_api admin_backlog admin_cost admin_modules admin_nodes admin_settings admin_snapshot app
     backup bridge_admin damage emqx_api file fleet history import limits_admin notify notify_admin outbound
     plugins_admin plugins_supervisor presence_admin queues rules_admin rules_editor schema sso tables tenants topics
     user_sources users why)
-  covey_prefer_size(node_${library})
-endforeach()
 # These spend their time in system calls and in other libraries.
-foreach(library auth auth_dialect bridge plugins_exhook plugins_mosquitto rules_connectors rules_host)
+set(mostly_waiting auth auth_dialect bridge plugins_exhook plugins_mosquitto rules_connectors rules_host)
+foreach(library IN LISTS seldom_run mostly_waiting)
   if(TARGET node_${library})
     covey_prefer_size(node_${library})
   endif()
