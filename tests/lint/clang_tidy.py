@@ -1,8 +1,8 @@
 #!/usr/bin/python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""clang-tidy over C files, with the checks of .clang-tidy. A file whose
-result is known (same file, same headers, same checks) is not looked at again. Findings that were looked at and are
-wrong stand in known.txt. Ends with `N checked, M failed`."""
+"""clang-tidy over C files, with the checks of .clang-tidy. Findings that were looked at and are wrong stand in known.txt.
+The findings of each file are cached, so a file is read again only if it fails, or if it, its headers or the checks have
+changed. Ends with `N checked, M failed`."""
 import argparse
 import concurrent.futures
 import hashlib
@@ -29,11 +29,14 @@ ASSERTS = os.path.join(ROOT, "tests", "lint", "asserts.h")
 BATCHES = os.path.join(ROOT, "build", "lint")
 CACHE = cache.path_of("clang-tidy")
 CACHE_LOCK = threading.Lock()
-KNOWN = set(cache.read(CACHE))
+# An entry of the cache is DIGEST,FILE:CHECK,FILE:CHECK...
+CACHED = {mark: {tuple(pair.split(":")) for pair in pairs} for mark, *pairs in (entry.split(",") for entry in cache.read(CACHE))}
 PROGRAM = "clang-tidy-22"
 VERSION = subprocess.run([PROGRAM, "--version"], capture_output=True, check=True).stdout
 GCC_OPTIONS_IGNORED = ["--extra-arg=-Qunused-arguments", "--extra-arg=-Wno-error"]      # the commands of the build are those of gcc
 UNKNOWN_TO_CLANG = " -fzero-init-padding-bits=unions"
+# The analyzer does not know the builtin behind C23's va_start, and would take every va_list for uninitialized.
+OLD_VA_START = "--extra-arg=-D__builtin_c23_va_start(list,...)=__builtin_va_start(list,0)"
 WITHOUT_ANALYZER = "--checks=-clang-analyzer-*"     # the path analyzer takes nearly all of the time
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # the analyzer's graph is large, and read at random
 Entry = dict[str, str]      # of a compilation database
@@ -59,30 +62,32 @@ def digest(entry):
         command = command[1:]
     text = subprocess.run([*(c.replace("\\", "") for c in command), "-E", "-C", "-P"], cwd=entry["directory"],
                           capture_output=True, check=False).stdout
-    for path in (os.path.join(ROOT, ".clang-tidy"), WRONG, ASSERTS, __file__):
+    for path in (os.path.join(ROOT, ".clang-tidy"), ASSERTS, __file__):
         with open(path, "rb") as file:
             text += file.read()
     return hashlib.sha256((VERSION + entry["command"].encode() + text).replace(ROOT.encode(), b"")).hexdigest()
 
 
+def is_accepted(found: set[tuple[str, ...]], exempt: set[str]) -> bool:
+    return all(name in exempt and check != "clang-diagnostic-error" for name, check in found - read_wrong())
+
+
 def lint(entry, is_without_analyzer, exempt):
     full_mark = digest(entry)
     mark = full_mark + ".without-analyzer" if is_without_analyzer else full_mark
-    if full_mark in KNOWN or mark in KNOWN:
+    if any(key in CACHED and is_accepted(CACHED[key], exempt) for key in (full_mark, mark)):
         return ""
     is_unit_test = re.match(r"tests/(unit|io)/(.*/)?test_", os.path.relpath(entry["file"], ROOT))
     more = ["--extra-arg=-include" + ASSERTS] if is_unit_test else []
     more += [WITHOUT_ANALYZER] if is_without_analyzer else []
-    result = subprocess.run([PROGRAM, "-p", BATCHES, "--quiet", *GCC_OPTIONS_IGNORED, *more, entry["file"]],
+    result = subprocess.run([PROGRAM, "-p", BATCHES, "--quiet", *GCC_OPTIONS_IGNORED, OLD_VA_START, *more, entry["file"]],
                             capture_output=True, text=True, check=False, env={**os.environ, **HUGE_PAGES})
     found = findings(result.stdout)
-    if result.returncode == 0 or (found and found <= read_wrong()):
-        with CACHE_LOCK:
-            cache.add(CACHE, [mark])
-        return ""
-    if found and all(name in exempt and check != "clang-diagnostic-error" for name, check in found - read_wrong()):
-        return ""
-    return result.stdout or result.stderr
+    if result.returncode not in (0, 1) or bool(result.returncode) != bool(found):    # clang-tidy itself has failed
+        return result.stdout + result.stderr or f"{PROGRAM} ended with the status {result.returncode}"
+    with CACHE_LOCK:
+        cache.add(CACHE, [",".join([mark, *sorted(f"{name}:{check}" for name, check in found)])])
+    return "" if is_accepted(found, exempt) else result.stdout
 
 
 def batches(entries: list[Entry]) -> list[list[Entry]]:
