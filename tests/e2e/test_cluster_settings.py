@@ -6,6 +6,7 @@ import os
 
 from api import PASSWORD, Api, ApiClusterCase
 from harness import RELEASE_0_2_0, Node, released, until
+from test_ctl_listings import at_terminal
 from wire import SESSION_EXPIRY
 
 WAIT = 30
@@ -159,6 +160,8 @@ class ThreeNodes(SettingsCase):
         nodes[2].kill()
         said = self.ctl(nodes[0], "config", "set", "mqtt.max_inflight", "9")
         self.assertRegex(said, rf"^stored\nNot in force on {nodes.name(1)}: overridden by \S+covey.yaml:\d+\n$")
+        self.assertRegex(at_terminal(nodes[0], "config set mqtt.max_inflight 9")[1],
+                         rf"^Set mqtt.max_inflight for all nodes.\nNot in force on {nodes.name(1)}: overridden by \S+\nWarning: ")
         self.assertRegex(self.value(nodes[1], "mqtt.max_inflight"), r"^5  # .*; not in force: the cluster's 9$")
         self.ctl(nodes[1], "config", "unset", "rewrite.rules")
         nodes[2].start()

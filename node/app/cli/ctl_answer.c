@@ -17,7 +17,7 @@ struct answer_filter {
     const struct command *command;
     bool is_terminal;
     struct text pending; /* what is not printed yet */
-    struct text done;    /* the sentence for "ok"; empty: none */
+    struct text done;    /* the sentence for "ok" and "stored"; empty: none */
     bool has_said_done;
 };
 
@@ -84,7 +84,7 @@ static void answer_line_print(struct answer_filter *f)
     } else if (f->command->warning && bytes_starts(bytes_str(text), bytes_str(f->command->warning))) {
         if (isatty(STDERR_FILENO) || !(f->command->flags & COMMAND_WARNS_PERSON))
             fputs(text, stderr);
-    } else if (f->done.n && strcmp(text, "ok\n") == 0) {
+    } else if (f->done.n && (strcmp(text, "ok\n") == 0 || strcmp(text, "stored\n") == 0)) {
         done_print(f);
     } else if (f->is_terminal && !is_json && strcmp(f->command->group, "acl") == 0) {
         acl_line_print(text);
