@@ -25,7 +25,10 @@ static bool bitnot(struct eval *e, const struct value *args, uint32_t n, struct 
 
 static bool shift_validate(struct eval *e, int64_t by)
 {
-    return (by >= 0 && by < 64) || eval_fail(e, "a shift is by 0 to 63 bits");
+    const bool is_valid = by >= 0 && by < 64;
+    if (!is_valid)
+        eval_fail(e, "a shift is by 0 to 63 bits");
+    return is_valid;
 }
 
 static bool bitsl(struct eval *e, const struct value *args, uint32_t n, struct value *out)

@@ -196,6 +196,7 @@ static struct sockaddr_in address_take(void)
     struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(0x7f800000 | (uint32_t)getpid())};
     socklen_t n = sizeof a;
     const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_true(fd >= 0);
     assert_int_equal(bind(fd, (struct sockaddr *)&a, n), 0);
     assert_int_equal(getsockname(fd, (struct sockaddr *)&a, &n), 0);
     close(fd);
@@ -206,6 +207,7 @@ static const char *http_get(const struct sockaddr_in *a, const char *path)
 {
     const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     size_t n = 0;
+    assert_true(fd >= 0);
     assert_int_equal(connect(fd, (const struct sockaddr *)a, sizeof *a), 0);
     assert_true(dprintf(fd, "GET %s HTTP/1.0\r\nHost: localhost\r\n\r\n", path) > 0);
     for (ssize_t got; (got = read(fd, text + n, sizeof text - 1 - n)) > 0;)
