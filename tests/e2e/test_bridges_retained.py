@@ -34,13 +34,13 @@ class BrokenLine(BridgeCase):
                 line.cut()
                 self.await_state(site, "up disconnected")
                 changes = [("both/set", b"new"), ("both/gone", b""), ("both/set0", b"new"), ("both/gone0", b"")]
-                sender, far = self.peer(site), self.peer(hub)
+                sender, far, here = self.peer(site), self.peer(hub), self.peer(site, "#")
                 for topic, payload in changes:
                     sender.publish(topic, payload, qos=0 if topic.endswith("0") else 1, retain=True)
+                self.assertEqual([(p.topic, p.payload) for p in (self.take(here) for _ in changes)], changes)
                 far.publish("both/theirs0", b"new", retain=True)
-                sender.barrier()
                 far.barrier()
-                here, there = self.peer(site, "#"), self.peer(hub, "#")
+                there = self.peer(hub, "#")
                 line.restore()
                 self.await_state(site)
                 far.publish("both/end", b"x", qos=1)
