@@ -263,8 +263,9 @@ class Broker:
         self.process = self._spawn(command)
         self.starts += 1
         deadline = time.monotonic() + timeout
+        has_stepped_aside = stepped_aside(self._status, {"covey1@127.0.0.1", "covey2@127.0.0.1"}, EDGE == "moving")
         for port in (self.port, self.ws_port):
-            while not self._accepts(port) or not self._has_leaders():
+            while not self._accepts(port) or (EDGE and not (self._knows_partitions() and has_stepped_aside())):
                 if self.process.poll() is not None:
                     raise RuntimeError(f"{command} ended with {self.process.returncode}:\n{self.log()}")
                 if time.monotonic() > deadline:
@@ -272,9 +273,8 @@ class Broker:
                     raise RuntimeError(f"{command} does not listen on {port}:\n{self.log()}")
                 time.sleep(0.02)
 
-    def _has_leaders(self):
-        return not EDGE or (self.log().count("partitions all known") >= len(self.peers) + self.starts and
-                            has_stepped_aside(self._status, {"covey1@127.0.0.1", "covey2@127.0.0.1"}))
+    def _knows_partitions(self):
+        return self.log().count("partitions all known") >= len(self.peers) + self.starts
 
     def _status(self):
         return subprocess.run([self.binary, "--config", os.path.join(self.dir, "covey0.yaml"), "ctl", "cluster", "status", "--json"],
@@ -357,18 +357,32 @@ def shared(settings):
     return _shared[key]
 
 
-def has_stepped_aside(status, others):
-    """Whether all partitions have their copies, and leaders among these other nodes. Unless they are to move, they have come to rest.
+def stepped_aside(status, others, is_moving):
+    """Returns a condition to poll: all partitions have their copies, and leaders among these other nodes. Leaders that are not to
+    move have come to rest. Moving ones are counted as they are seen, since a slow disk leaves no moment without a handover.
     status() returns what `covey ctl cluster status --json` prints there."""
+    seen = set()
+
+    def replication():
+        return json.loads(status() or "{}").get("replication", {})
+
     def leaders():
-        found = json.loads(status() or "{}").get("replication", {})
+        found = replication()
         return [p["leader"] for p in found["partitions"]] if found.get("state") == "safe" else [""]
 
-    before = leaders()
-    if not set(before) <= others:
-        return False
-    time.sleep(0.2)
-    return EDGE == "moving" or leaders() == before
+    def are_all_seen():
+        partitions = replication().get("partitions", [])
+        seen.update(number for number, p in enumerate(partitions) if p["state"] == "safe" and p["leader"] in others)
+        return len(seen) == len(partitions) > 0
+
+    def are_at_rest():
+        before = leaders()
+        if not set(before) <= others:
+            return False
+        time.sleep(0.2)
+        return leaders() == before
+
+    return are_all_seen if is_moving else are_at_rest
 
 
 def leaders_still(reason):

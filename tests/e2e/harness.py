@@ -378,15 +378,14 @@ class EdgeNode(Node):
     def all_nodes(self):
         return [self, *self.leaders]
 
-    def _leads_nothing(self):
-        return broker.has_stepped_aside(lambda: self.ask("cluster", "status", "--json"), {"leader@n1", "leader@n2"})
-
     def start(self):
         for leader in self.leaders:
             if not leader.is_alive():
                 leader.spawn()
         super().start()
-        until(self._leads_nothing, 3 * START_SECONDS_MAX, self.log)
+        leads_nothing = broker.stepped_aside(lambda: self.ask("cluster", "status", "--json"), {"leader@n1", "leader@n2"},
+                                             broker.EDGE == "moving")
+        until(leads_nothing, 3 * START_SECONDS_MAX, self.log)
         return self
 
     def remove(self):
