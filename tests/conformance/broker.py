@@ -11,6 +11,7 @@ that do not ask for WebSocket themselves.
 """
 import atexit
 import fcntl
+import functools
 import json
 import os
 import random
@@ -263,18 +264,23 @@ class Broker:
         self.process = self._spawn(command)
         self.starts += 1
         deadline = time.monotonic() + timeout
-        has_stepped_aside = stepped_aside(self._status, {"covey1@127.0.0.1", "covey2@127.0.0.1"}, EDGE == "moving")
-        for port in (self.port, self.ws_port):
-            while not self._accepts(port) or (EDGE and not (self._knows_partitions() and has_stepped_aside())):
+        awaited = {f"listen on {port}": functools.partial(self._accepts, port) for port in (self.port, self.ws_port)}
+        if EDGE:
+            awaited["know all partitions"] = functools.partial(self._have_all_logged, "partitions all known")
+            awaited["step aside"] = stepped_aside(self._status, {"covey1@127.0.0.1", "covey2@127.0.0.1"})
+            awaited["get the shared tables"] = functools.partial(self._have_all_logged, "cluster tables current")
+        for what, condition in awaited.items():
+            while not condition():
                 if self.process.poll() is not None:
                     raise RuntimeError(f"{command} ended with {self.process.returncode}:\n{self.log()}")
                 if time.monotonic() > deadline:
                     self.stop()
-                    raise RuntimeError(f"{command} does not listen on {port}:\n{self.log()}")
+                    raise RuntimeError(f"{command} does not {what}:\n{self.log()}")
                 time.sleep(0.02)
 
-    def _knows_partitions(self):
-        return self.log().count("partitions all known") >= len(self.peers) + self.starts
+    def _have_all_logged(self, text):
+        """Each node has logged the text at each of its starts. They share one log."""
+        return self.log().count(text) >= len(self.peers) + self.starts
 
     def _status(self):
         return subprocess.run([self.binary, "--config", os.path.join(self.dir, "covey0.yaml"), "ctl", "cluster", "status", "--json"],
@@ -357,32 +363,41 @@ def shared(settings):
     return _shared[key]
 
 
-def stepped_aside(status, others, is_moving):
-    """Returns a condition to poll: all partitions have their copies, and leaders among these other nodes. Leaders that are not to
-    move have come to rest. Moving ones are counted as they are seen, since a slow disk leaves no moment without a handover.
-    status() returns what `covey ctl cluster status --json` prints there."""
-    seen = set()
+def _replication(status):
+    return json.loads(status() or "{}").get("replication", {})
 
-    def replication():
-        return json.loads(status() or "{}").get("replication", {})
 
+def leaders_at_rest(status, others):
+    """Returns a condition to poll: all partitions have their copies, and their leaders have come to rest among these other nodes.
+    status() returns what `covey ctl cluster status --json` prints."""
     def leaders():
-        found = replication()
+        found = _replication(status)
         return [p["leader"] for p in found["partitions"]] if found.get("state") == "safe" else [""]
 
-    def are_all_seen():
-        partitions = replication().get("partitions", [])
-        seen.update(number for number, p in enumerate(partitions) if p["state"] == "safe" and p["leader"] in others)
-        return len(seen) == len(partitions) > 0
-
-    def are_at_rest():
+    def condition():
         before = leaders()
         if not set(before) <= others:
             return False
         time.sleep(0.2)
         return leaders() == before
 
-    return are_all_seen if is_moving else are_at_rest
+    return condition
+
+
+def each_led_once(status, others):
+    """Like leaders_at_rest(), for leaders that move: each partition counts once it was seen with its copies under one of the
+    other nodes. A slow disk leaves no moment without a handover."""
+    seen = set()
+
+    def condition():
+        partitions = _replication(status).get("partitions", [])
+        seen.update(number for number, p in enumerate(partitions) if p["state"] == "safe" and p["leader"] in others)
+        return len(seen) == len(partitions) > 0
+
+    return condition
+
+
+stepped_aside = each_led_once if EDGE == "moving" else leaders_at_rest
 
 
 def leaders_still(reason):

@@ -10,7 +10,7 @@ import functools
 import json
 import os
 
-from harness import START_SECONDS_MAX, Case, Node, Port, scratch, until
+from harness import START_SECONDS_MAX, Case, Node, Port, await_tables, scratch, until
 
 
 @functools.lru_cache(None)
@@ -65,8 +65,8 @@ class Cluster:
         for node in some:
             node.wait_ready()
         self.await_linked([i for i in range(len(self)) if self.nodes[i].is_alive()])
-        if all(node.is_alive() for node in self.nodes):     # a node asks the others for the shared tables first
-            until(lambda: not any(map(awaits_tables, self.nodes)), START_SECONDS_MAX, self.log)
+        if all(node.is_alive() for node in self.nodes):
+            await_tables(self.nodes, self.log)
             if len(self) > 1 and not any(node.program for node in self.nodes):
                 self.await_state("safe" if len(self) > 2 else "degraded")
         return self
@@ -155,12 +155,6 @@ class Cluster:
                 self.bridge.drop(node.space)
         for lock in self.locks:
             lock.free()
-
-
-def awaits_tables(node):
-    log = node.log()
-    return (log.rfind("cluster tables awaited") > log.rfind("cluster tables current") or
-            log.rfind("cluster acl awaited") > log.rfind("cluster acl no longer awaited"))      # as 0.2.0 words it
 
 
 def is_up(link):

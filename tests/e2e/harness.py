@@ -348,6 +348,16 @@ class Node:
         return (context or tls_context()).wrap_socket(raw, server_hostname="localhost")
 
 
+def await_tables(nodes: list[Node], what: Callable[[], str]) -> None:
+    """A node of a cluster listens before it has fetched the shared tables from the others, and may refuse clients until then."""
+    def is_waiting(node: Node) -> bool:
+        log = node.log()
+        return (log.rfind("cluster tables awaited") > log.rfind("cluster tables current") or
+                log.rfind("cluster acl awaited") > log.rfind("cluster acl no longer awaited"))      # as 0.2.0 words it
+
+    until(lambda: not any(map(is_waiting, nodes)), START_SECONDS_MAX, what)
+
+
 class EdgeNode(Node):
     """With COVEY_EDGE, a test's node is one of three. It leads no partition, and all its clients have replicated sessions, also the
     clean ones. The two others have its settings, and no clients; with COVEY_EDGE=moving they take turns at leading."""
@@ -383,9 +393,9 @@ class EdgeNode(Node):
             if not leader.is_alive():
                 leader.spawn()
         super().start()
-        leads_nothing = broker.stepped_aside(lambda: self.ask("cluster", "status", "--json"), {"leader@n1", "leader@n2"},
-                                             broker.EDGE == "moving")
+        leads_nothing = broker.stepped_aside(lambda: self.ask("cluster", "status", "--json"), {"leader@n1", "leader@n2"})
         until(leads_nothing, 3 * START_SECONDS_MAX, self.log)
+        await_tables(self.all_nodes(), self.log)
         return self
 
     def remove(self):

@@ -19,7 +19,7 @@ class OneClient(ApiClusterCase):
         for i in range(3):
             nodes[i].start()
         edge, names = nodes[0], [f"device-{i}" for i in range(CLIENTS)]
-        until(broker.stepped_aside(lambda: edge.ask("cluster", "status", "--json"), {nodes.name(1), nodes.name(2)}, True), 60, edge.log)
+        until(broker.each_led_once(lambda: edge.ask("cluster", "status", "--json"), {nodes.name(1), nodes.name(2)}), 60, edge.log)
         api = api.logged_in("admin", PASSWORD)
         clients = [self.connected(edge, name, props=[(SESSION_EXPIRY, 600)]) for name in names]
 
