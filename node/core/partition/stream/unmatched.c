@@ -182,9 +182,10 @@ static bool unmatched_scan_stored(struct source *s)
 {
     const struct unmatched *u = s->unmatched;
     uint8_t key[UNMATCHED_KEY_N];
+    const struct bytes last_scanned = unmatched_key(key, s, u->scanned);
     struct store_walk w = {.table = STORE_META,
-                           .prefix = bytes_of(key, UNMATCHED_PREFIX_N + 1),
-                           .behind = unmatched_key(key, s, u->scanned),
+                           .prefix = bytes_of(last_scanned.p, UNMATCHED_PREFIX_N + 1),
+                           .behind = last_scanned,
                            .skips_damaged_pages = true};
     int64_t work = slice_size(s->shard);
     struct bytes value;
