@@ -104,7 +104,7 @@ SCRIPT_PATH = {"races": "conformance/run", "mutants": "sim/mutants/run", "smoke"
 WHOLE = [[("tidy", "lint", "model", "programs"), ("c", "tsan", "seeds", "mutants")],
          [("e2e",), ("deploy", "browser", "compat")],
          [("operator",), ("conformance", "races", "edge", "chaos"), ("fleet",)]]
-LONG_RUN = [[("build", "programs", "image", "series", "blob-seeds"), ("models", "all-mutants", "fuzzing", "all-lint")],
+LONG_RUN = [[("build", "programs", "smoke", "image", "series", "blob-seeds"), ("models", "all-mutants", "fuzzing", "all-lint")],
             [("costly", "kills", "sizes", "hostile", "workers", "cluster-races", "edges", "features", "moving", "chaos-series",
               "fleet-series", "firmware", "operator-series", "operator-races", "pictures", "compat-0.4.0", "compat-0.3.0")]]
 # C tests that have threads run under ThreadSanitizer as well.
