@@ -90,7 +90,7 @@ native_provide() {
     if [ -x "$covey" ]; then
         say "Building what has changed."
     else
-        say "Building Covey on $(nproc) cores. Two idle ones of a server need about a minute."
+        say "Building Covey on $(nproc) cores. Two idle ones of a server need about two minutes."
     fi
     build_run "$root/deploy/quickstart.d/compile" "$built" "$raft"
 }
