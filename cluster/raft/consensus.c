@@ -356,9 +356,11 @@ static void on_append_result(struct consensus *c, uint64_t from, uint64_t term, 
         c->conf.owner->on_log_lost(c->conf.ctx, from);
         return;
     }
-    struct raft_message m = {
-        .type = RAFT_APPEND_ENTRIES_RESULT,
-        .append_entries_result = {MESSAGE_VERSION, term, r->rejected, r->last_index, 0, 0}};
+    struct raft_message m = {.type = RAFT_APPEND_ENTRIES_RESULT,
+                             .append_entries_result = {.version = MESSAGE_VERSION,
+                                                       .term = term,
+                                                       .rejected = r->rejected,
+                                                       .last_log_index = r->last_index}};
     receive_plain(c, &m, from);
 }
 
@@ -389,9 +391,11 @@ static void on_vote_result(struct consensus *c, uint64_t from, uint64_t term, co
     /* The library reads its state as a candidate before it checks that it is one. */
     if (c->raft.state != RAFT_CANDIDATE)
         return;
-    struct raft_message m = {
-        .type = RAFT_REQUEST_VOTE_RESULT,
-        .request_vote_result = {MESSAGE_VERSION, term, r->is_granted, r->is_pre_vote, 0, 0}};
+    struct raft_message m = {.type = RAFT_REQUEST_VOTE_RESULT,
+                             .request_vote_result = {.version = MESSAGE_VERSION,
+                                                     .term = term,
+                                                     .vote_granted = r->is_granted,
+                                                     .pre_vote = r->is_pre_vote}};
     receive_plain(c, &m, from);
 }
 
