@@ -179,6 +179,15 @@ class Story(TokenCase):
         machines[0].kill()
         self.data_check(machines[1], {})
 
+    def test_a_repeated_init_keeps_the_node_running_and_its_token_valid(self) -> None:
+        machines = self.machines(2)
+        command = machines.init("--name covey@a")
+        stops = machines[0].log().count("node stopping")
+        self.assertNotEqual(machines.init("--name covey@a"), command)
+        self.assertEqual(machines[0].log().count("node stopping"), stops)
+        machines.join(1, command)
+        self.assertEqual(sorted(machines.links(1)), sorted(["covey@a", machines.name(1)]))
+
     def test_a_cluster_that_was_set_up_by_files_admits_a_token(self) -> None:
         for settings in ({"cluster.secret_file": secret(), "cluster.without_majority": "refuse"}, {}):      # loopback needs no secret
             with self.subTest(settings):

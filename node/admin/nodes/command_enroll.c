@@ -101,17 +101,42 @@ static void cluster_found(struct call *c, const struct enroll_plan *plan)
     sodium_memzero(secret, sizeof secret);
 }
 
+static bool setting_has(const struct call *c, const char *key, const char *value)
+{
+    const struct admin_setting *m = admin_setting_find(c->env, key);
+    return m && strcmp(m->value, value) == 0;
+}
+
+static bool is_of_membership(const struct call *c, const char *key)
+{
+    const struct admin_setting *m = admin_setting_find(c->env, key);
+    return m && strcmp(m->from, MEMBERSHIP_ORIGIN) == 0;
+}
+
+/* Whether an earlier init has carried out this plan. Its repetition must keep the secret, and so the tokens.
+ * Only a join gives the membership seeds. */
+static bool is_founded(const struct call *c, const struct enroll_plan *plan)
+{
+    char bind[NET_ADDR_TEXT_N];
+    return is_of_membership(c, "cluster.without_majority") && !is_of_membership(c, "cluster.static.seeds") &&
+           setting_has(c, "node.name", plan->name) &&
+           setting_has(c, "cluster.bind", net_addr_text(bind, &plan->bind));
+}
+
 void command_init(struct call *c)
 {
     const struct enroll_options options = enroll_options_of(c);
+    const bool asks_for_token = c->env->conf.cluster && !options.name && !options.address;
     struct enroll_plan plan;
     struct net_addr self;
-    if (c->env->conf.cluster && !options.name && !options.address)
-        text_add(&c->out, "This node is a member of a cluster already.\n");
-    else if (has_cluster(c, &self))
+    if (!asks_for_token && has_cluster(c, &self))
         call_fail(c, "This node is a member of a cluster, and keeps its name and address. For a new token, "
                      "leave out the options.");
-    else if (enroll_plan_make(c, &options, NULL, &plan))
+    else if (!asks_for_token && !enroll_plan_make(c, &options, NULL, &plan))
+        return;
+    else if (asks_for_token || is_founded(c, &plan))
+        text_add(&c->out, "This node is a member of a cluster already.\n");
+    else
         cluster_found(c, &plan);
 }
 
