@@ -154,6 +154,11 @@ class Quickstart(Case):
         again = self.run_it("--public", address, machine=server)
         self.assertIn(f"{user}, {password}", again.stdout)
         self.assertIn("Covey is running already", again.stdout)
+        self.run_it("--stop")
+        plain = self.run_it(machine=server)
+        self.assertIn("The node stays open to other machines", plain.stdout)
+        self.assertIn(f"{address}, {8883 + self.offset}", plain.stdout)
+        self.try_what_it_says(plain.stdout, server)
 
     def try_tls(self):
         done = subprocess.run(["mosquitto_pub", "--cafile", f"{self.clone}/data/certs/ca.pem", "-h", "localhost", "-p",
