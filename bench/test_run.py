@@ -41,7 +41,7 @@ class Run(unittest.TestCase):
             self.assertTrue(run["ok"], run)
             self.assertGreater(run["figures"]["checked"], 0)
             self.assertTrue(run["seconds"]["all"] > run["seconds"]["measured"] > 0.02, run["seconds"])
-        self.assertRegex(done.stdout, r"One to one: 64 B +\| +16 \|")       # messages a write
+        self.assertRegex(done.stdout, r"One to one: 64 B +\| +16 \|")       # messages per write
         self.assertRegex(done.stdout, r"The runs took \d+\.\d minutes; \d+ % of it was measured\.")
         with open(glob.glob(self.folder + "/*.html")[0], encoding="utf-8") as file:
             html = file.read()

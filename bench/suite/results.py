@@ -14,7 +14,7 @@ from suite import Problem
 
 Document = dict[str, Any]
 OURS, FLOOR = "covey", "floor"
-BATCH_HEAD = "Messages a write"
+BATCH_HEAD = "Messages per write"
 
 
 @dataclass(frozen=True)
